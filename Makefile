@@ -118,6 +118,7 @@ test-rest: ## the race detector on the other packages, the other scenarios and N
 	   $(if $(ALSO),$(GOTEST) -p 1 -timeout 60m -skip '$(CORE_ALSO)' $(TESTFLAGS) $(ALSO);) \
 	   $(RACETEST) -parallel $(WAITING) -timeout 30m $(TESTFLAGS) $(CONCURRENT); \
 	   $(RACETEST) -timeout 30m -run Scripts $(TESTFLAGS) ./integration/virtual; \
+	   $(GOTEST) -timeout 30m -run AllHistories $(TESTFLAGS) ./node/internal/lineage -events 6; \
 	   $(GOTEST) -tags gatesync_nextformat $(TESTFLAGS) -run '$(NEXT)' ./raftstore/...; \
 	   $(GOTEST) -timeout 90m -parallel $(WAITING) -skip '$(FIRST)|$(CORE)$(if $(WITHOUT),|$(WITHOUT))' $(TESTFLAGS) ./integration; \
 	   $(AWAIT_GUESTS); } 2>&1 | $(SUMMARY)

@@ -14,6 +14,7 @@ const treeStatusTimeout = time.Second
 func (n *membership) newDivergence() *halt.Divergence {
 	return &halt.Divergence{
 		Self: n.file.Node, Started: n.started, Log: n.log, Peers: n.peers, Record: n.record, Rebuilt: n.rebuilt, Logger: n.logger,
+		Superseded: n.lineage.Superseded,
 	}
 }
 

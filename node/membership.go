@@ -53,7 +53,7 @@ func (n *membership) start(s *stages) {
 	s.run("silences", time.Second, n.silences.Run)
 	s.run("return", time.Second, n.returner().Run).flushes()
 	s.run("divergence", time.Second, n.divergence.Run).flushes()
-	s.run("lineage", time.Second, n.guardLineage).flushes()
+	s.run("lineage", time.Second, n.lineage.Run).flushes()
 	s.run("following", time.Second, n.following.Run).flushes()
 	s.run("seen", time.Second, func(ctx context.Context) error { return n.seen.Run(ctx, n.report.SeenNow) }).flushes() // it writes a last file
 	if len(n.cfg.Seeds) > 0 {
@@ -70,7 +70,6 @@ func (n *membership) start(s *stages) {
 	if n.opts.Visit {
 		return
 	}
-	s.run("arbiter", time.Second, n.arbiter.run).flushes()
 	if n.opts.Credential != nil {
 		s.run("rejoin", time.Second, n.rejoin).flushes()
 	}

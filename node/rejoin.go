@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -81,11 +80,8 @@ func (n *membership) rejoin(ctx context.Context) error {
 			join := rejoinOptions(n.opts, credential)
 			join.Follower, join.KeepMember = n.ownRole.Observes() && !standby, !n.distrusted()
 			join.Via, err = firstToAdmit(joinAddresses(n.cfg, n.book, n.file.Address), func(via string) error {
-				if n.removedAt(ctx, via) {
-					return fmt.Errorf("the node at %s was removed, and runs as another cluster", via)
-				}
-				if n.outgrewOutsider(time.Since(inside)) {
-					return errors.New("a member that has missed a change of the voters runs as another cluster")
+				if err := n.lineage.MayJoinAt(ctx, via); err != nil {
+					return err
 				}
 				join.Via = via
 				return offline.Readmit(ctx, n.settings.current(), n.blobs.ID(), join)
@@ -103,28 +99,6 @@ func (n *membership) rejoin(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// removedAt reports whether the node at an address was removed and has then been recovered. It may
-// know the secret, and must not take members with it.
-func (n *storage) removedAt(ctx context.Context, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, peers.HelloTimeout)
-	defer cancel()
-	if conn, _, err := n.server.DialAddr(ctx, address); err == nil { // a refusal records the outsider
-		_ = conn.Close()
-	}
-	return slices.ContainsFunc(n.otherClusters.Outsiders(), func(o peers.Outsider) bool {
-		there := o.Address == address || strings.HasPrefix(address, o.Address+":") // a caller has no port
-		return there && (n.log.Removed(o.Node) || n.began.Removed[string(o.Node)])
-	})
-}
-
-// outgrewOutsider reports whether this node should wait for its own leader, and not join a pair's takeover.
-func (n *storage) outgrewOutsider(leaderless time.Duration) bool {
-	view, err := n.pairView()
-	return err == nil && slices.ContainsFunc(n.otherClusters.Outsiders(), func(o peers.Outsider) bool {
-		return o.Incarnation == n.file.Overruled || view.Outgrew(o.Incarnation, leaderless)
-	})
 }
 
 // distrusted reports whether the members have another CA, so that this node cannot work with them

@@ -79,7 +79,7 @@ func (n *replication) start(s *stages) error {
 	s.run("states of the trees", time.Second, n.trees.Observe)
 	s.run("early staging", time.Second, func(ctx context.Context) error { return n.trees.StageEarly(ctx, n.blobs.Arrivals()) }).flushes()
 	s.run("ignored paths", time.Second, n.untrackIgnored)
-	s.run("expiry of locks", time.Second, func(ctx context.Context) error { return locks.Expire(ctx, n.clusterLog()) })
+	s.run("expiry of locks", time.Second, func(ctx context.Context) error { return locks.Expire(ctx, n.clusterLog(), n.ownRole.Observes) })
 	s.run("lost locks", time.Second, n.lockRuns.Run)
 	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)

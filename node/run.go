@@ -35,8 +35,6 @@ func (n *Node) Run(ctx context.Context) error {
 		n.logger.Info("stopping, because this node was drained")
 	case <-n.leaving.Stop():
 		n.logger.Info("stopping, because this node has left the cluster")
-	case failed = <-n.recoveries:
-		n.logger.Warn("stopping to recover the cluster from this node", "reason", failed)
 	case failed = <-s.failed:
 		if rejoins(failed) {
 			n.logger.Warn("stopping to rejoin", "reason", failed)
@@ -80,8 +78,7 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 		if !rejoins(err) || ctx.Err() != nil {
 			return err
 		}
-		completeRecovery(cfg, o, err)
-		prepareRestored(cfg, o, err)
+		lineage.Complete(cfg, err, loggerOf(o))
 		completeRejoin(ctx, cfg, o, err)
 		if o.Settings != nil { // they may have changed meanwhile
 			if now, _, err := o.Settings(); err == nil {
@@ -93,13 +90,11 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 
 // rejoins reports whether the node has stopped to give up its log and get the cluster's, or to recover.
 func rejoins(err error) bool {
-	var restored *lineage.RestoredError
 	var yield *halt.YieldError
 	var rebuild *halt.RebuildError
 	var admitted *admittedError
-	var recovery *recoveryError
-	return errors.As(err, &admitted) || errors.As(err, &recovery) || errors.As(err, &restored) ||
-		errors.As(err, &yield) || errors.As(err, &rebuild) || errors.Is(err, members.ErrReturned) || errors.Is(err, errOverruled)
+	return errors.As(err, &admitted) || lineage.Stops(err) ||
+		errors.As(err, &yield) || errors.As(err, &rebuild) || errors.Is(err, members.ErrReturned)
 }
 
 // start starts all parts. Run stops them in the reverse order. Parts that write to the data

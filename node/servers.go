@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/internal/notify"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node/api"
+	"github.com/gatesync/gatesync/node/internal/lineage"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/ready"
@@ -34,14 +35,17 @@ type servers struct {
 	web      *web.Server  // the same
 	local    net.Listener // nil on a visit
 	localSrv *grpc.Server
-
-	recoveries chan *recoveryError // stops Run
 }
 
 func (n *servers) open() error {
 	n.history = ready.NewHistory(n.started)
-	n.recoveries = make(chan *recoveryError, 1)
 	n.fillReport()
+	n.lineage.Open(lineage.Node{
+		Settings: n.cfg, File: n.file, AtStart: n.began, Instance: n.instance, Visit: n.opts.Visit, Host: n.opts.Host, Record: n.record,
+		Log: n.log, Server: n.server, Instances: n.instances, Members: n.members, Book: n.book, Peers: n.peers, Outsiders: &n.otherClusters,
+		Life: n.life, Self: n.self, State: n.report.Hello, Has: n.blobs.Has, Complete: n.keeper.CompleteTo, Floor: n.treesRevision,
+		Logger: n.logger,
+	})
 	n.report.AddPart(n.supervisors.AddStatus)
 	n.report.AddPart(n.addSetupStatus)
 	n.registerCluster()
@@ -125,7 +129,7 @@ func (n *servers) openDoors() (err error) {
 	n.localSrv = n.router.SocketServer(service)
 	n.notifier.ServeCommands(n.localSrv)
 	links.register(n.localSrv)
-	pb.RegisterRecoveryServer(n.localSrv, recoveryService{node: n})
+	pb.RegisterRecoveryServer(n.localSrv, lineage.Recovery{Guard: &n.lineage, Opened: n.started})
 	return nil
 }
 
@@ -166,7 +170,9 @@ func (n *servers) registerCluster() {
 	}
 	join.RootAccess = n.rootAccess
 	n.registerDepartures(join)
-	joins := &survivor{node: n, JoinServer: api.NewJoin(join), JoinSecretServer: api.NewJoinSecret(n.log, n.identity, n.server.Refusals())}
+	joins := &lineage.Survivor{
+		Guard: &n.lineage, JoinServer: api.NewJoin(join), JoinSecretServer: api.NewJoinSecret(n.log, n.identity, n.server.Refusals()),
+	}
 	joins.JoinInfoServer = joinInfo{node: n, JoinInfoServer: api.NewJoinInfo(api.JoinInfoConfig{
 		Log: n.log, Ready: n.knowsTrees, CurrentTrees: n.trees.Wanted, Refusals: n.server.Refusals(),
 	})}

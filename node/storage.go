@@ -23,6 +23,7 @@ import (
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
+	"github.com/gatesync/gatesync/node/internal/lineage"
 	"github.com/gatesync/gatesync/node/members"
 	"github.com/gatesync/gatesync/node/observer"
 	"github.com/gatesync/gatesync/node/opener"
@@ -49,8 +50,8 @@ type storage struct {
 	members       *members.Members
 	otherClusters peers.OtherClusters
 	listCheck     peers.ListCheck
-	lineage       lateLineage
-	arbiter       *arbiter
+	lineage       lineage.Guard
+	instance      transport.Instance
 	instances     *transport.Instances
 	server        *transport.Server
 	began         raftstore.Peeked // what the log on disk said at the start
@@ -73,8 +74,7 @@ func (n *storage) open() (err error) {
 	if n.apart, err = datadir.NewOverlapGuard(n.cfg); err != nil {
 		return err
 	}
-	instance, err := n.takeDataDir()
-	if err != nil {
+	if n.instance, err = n.takeDataDir(); err != nil {
 		return err
 	}
 	n.cfg.Name = n.file.NameFor(n.cfg.Name)
@@ -93,7 +93,7 @@ func (n *storage) open() (err error) {
 	n.format = halt.NewFormat(n.began.Format)
 	n.seen = peers.OpenSeen(n.dir.SeenPath(), n.logger)
 	n.memory = newMemoryKeeper(n.logger)
-	if err := n.listen(instance); err != nil {
+	if err := n.listen(n.instance); err != nil {
 		return err
 	}
 	if err := n.openStores(); err != nil {
@@ -107,7 +107,6 @@ func (n *storage) open() (err error) {
 	if err := n.announceAddress(); err != nil {
 		return err
 	}
-	n.openLineage(instance)
 	if n.presence, err = n.dir.Watch(n.lock, n.cfg.Name); err != nil {
 		return err
 	}
@@ -218,7 +217,6 @@ func (n *storage) loadIdentity() (err error) {
 
 // listen opens the one port for everything between nodes.
 func (n *storage) listen(instance transport.Instance) (err error) {
-	n.arbiter = &arbiter{node: n, returns: make(chan cluster.Incarnation, 1)}
 	runs := n.seen.Runs()
 	maps.DeleteFunc(runs, func(_ cluster.NodeID, k transport.Known) bool { return k.Incarnation > instance.Incarnation }) // overruled
 	n.instances = transport.NewInstances(n.file.Node, instance, runs, n.seen.SaveSoon)
@@ -226,8 +224,8 @@ func (n *storage) listen(instance transport.Instance) (err error) {
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.mayConnect, Lookup: n.members.Lookup, Log: n.logger,
 		Formats:  transport.Formats{Knows: logformat.Max, Active: n.format.Active, Outdated: n.format.Outdated},
-		Instance: instance, Instances: n.instances, Refused: n.refused, Proof: n.life.Proof, Outsider: n.metOutsider,
-		MemoryBudget: n.memory.budget.budget, History: &n.lineage, Arbiter: n.arbiter, Host: n.opts.Host,
+		Instance: instance, Instances: n.instances, Refused: n.lineage.Refused, Proof: n.life.Proof, Outsider: n.lineage.Outsider,
+		MemoryBudget: n.memory.budget.budget, Compare: n.lineage.Compare, History: &n.lineage, Arbiter: &n.lineage, Host: n.opts.Host,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
 	})
 	if err != nil {
@@ -236,6 +234,9 @@ func (n *storage) listen(instance transport.Instance) (err error) {
 	n.life.NoteIn(n.server.Refusals())
 	return nil
 }
+
+// mayConnect reports whether a node is a member by this node's log, or by the entries that the log has lost.
+func (n *storage) mayConnect(id cluster.NodeID) bool { return n.members.Is(id) || n.lineage.Awaits(id) }
 
 // openStores opens the blob store and the log at the same time, because both read much.
 func (n *storage) openStores() error {
@@ -255,7 +256,7 @@ func (n *storage) openLog() (err error) {
 	n.forward = &observer.Forwarder{Dial: n.server, Self: n.file.Node}
 	n.log, err = raftstore.Open(raftstore.Config{
 		Dir: n.dir.Raft(), ID: n.file.Node, Stream: n.server.Raft(), Log: n.logger,
-		Forward: n.forward, Tuning: n.opts.Tuning, Reserve: logReserve(n.cfg), Loops: &n.loops,
+		Forward: n.forward, Tuning: n.opts.Tuning, Reserve: logReserve(n.cfg), Loops: &n.loops, MayLead: n.lineage.MayLead,
 		// Each start has its own range, because a restored log has forgotten which sequences were used.
 		FirstSequence: n.file.CurrentIncarnation().Number()<<40 + n.file.Starts<<32, KnownRevision: n.treesRevision,
 		KeepContent: func(files [][]byte) error { return n.blobs.PutDurable(files) }, // no changeset arrives before Run

@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node/api"
+	"github.com/gatesync/gatesync/node/internal/lineage"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/members"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -70,7 +71,7 @@ func Visit(ctx context.Context, cfg config.Config, o VisitOptions, fn func(conte
 	}
 	err := runFor(ctx, cfg, o, work)
 	if o.Repeatable && rejoins(err) {
-		prepareRestored(cfg, Options{Log: o.Logger}, err)
+		lineage.Complete(cfg, err, loggerOf(Options{Log: o.Logger}))
 		return runFor(ctx, cfg, o, work)
 	}
 	if errors.Is(err, members.ErrReturned) && !called {

@@ -34,6 +34,9 @@ type Config struct {
 	// entries up to it are committed, even if the log had no time to note that. It may be nil.
 	KnownRevision func() manifest.Revision
 
+	// MayLead reports whether this node may stand for election, and commit as the leader. It may be nil and must not block.
+	MayLead func() bool
+
 	// KeepContent makes the files inside log entries durable, before these entries are stored. It may
 	// be nil if no changeset has content.
 	KeepContent func(files [][]byte) error

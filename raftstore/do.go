@@ -153,7 +153,7 @@ func (s *Store) ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, u
 	if len(entry) > machine.MaxEntry {
 		return nil, 0, cluster.NotCommitted(&TooLargeError{Size: len(entry), Limit: machine.MaxEntry})
 	}
-	if s.raft.State() != raft.Leader || s.Silent() {
+	if s.raft.State() != raft.Leader || s.Silent() || !s.cfg.MayLead() {
 		return nil, 0, s.notLeader()
 	}
 	if err := s.room(); err != nil {

@@ -34,7 +34,8 @@ func (s *Store) follow(ctx context.Context) {
 	leader := cluster.NodeID("")
 	for first := true; ; first = false {
 		pulse.Busy(ctx, pulse.Short)
-		if id, _ := s.Leader(); id != leader || first {
+		_, elected := s.raft.LeaderWithID() // Leader can change without news
+		if id := cluster.NodeID(elected); id != leader || first {
 			stop()
 			s.caughtUp.Store(false)
 			s.silent.forget()

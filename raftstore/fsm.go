@@ -33,6 +33,7 @@ type fsm struct {
 
 	voters        []string      // of the last configuration since the start
 	votersChanged atomic.Uint64 // index of the newest entry that is known to have changed them
+	ledAlone      sync.Map      // for each former only voter, the index of the entry with which it has shared its vote
 
 	checkpoints checkpoints
 	lastMembers atomic.Pointer[memberList]
@@ -95,6 +96,9 @@ func (f *fsm) configure(index uint64, c raft.Configuration) {
 	}
 	if f.voters != nil && !slices.Equal(f.voters, voters) {
 		f.votersChanged.Store(index)
+	}
+	if before := f.machine.Voters(); len(before) == 1 && !slices.Equal(before, voters) {
+		f.ledAlone.Store(cluster.NodeID(before[0]), index)
 	}
 	f.voters = slices.Clone(voters)
 	f.machine.SetVoters(voters)

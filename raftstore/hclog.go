@@ -61,6 +61,8 @@ func routine(msg string, args []any) bool {
 			err, ok := arg.(error)
 			return ok && errors.As(err, new(dialError))
 		})
+	case "failed to persist vote":
+		return has("error", errMayNotLead.Error())
 	case "failed to get previous log":
 		return has("error", raft.ErrLogNotFound.Error())
 	case "heartbeat timeout reached, starting election":

@@ -8,7 +8,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // Mark names a committed entry. Index and term alone do not, because a restored voter uses both again.
@@ -40,9 +42,34 @@ func (s *Store) hashAt(index uint64) (term, hash uint64) {
 	if index <= s.fsm.restored.Load() || s.disk.GetLog(index, &e) != nil {
 		return 0, 0
 	}
-	sum := sha256.Sum256(append(binary.BigEndian.AppendUint64(nil, e.Term), e.Data...))
-	return e.Term, binary.BigEndian.Uint64(sum[:])
+	return e.Term, hashOf(&e)
 }
+
+func hashOf(e *raft.Log) uint64 {
+	sum := sha256.Sum256(append(binary.BigEndian.AppendUint64(nil, e.Term), e.Data...))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// SharedWith names the last applied entry that another node is known to have had. reached is the index that it has reported.
+func (s *Store) SharedWith(id cluster.NodeID, reached uint64) Mark {
+	value, _ := s.fsm.ledAlone.Load(id)
+	wrote, _ := value.(uint64)
+	m := Mark{Index: min(s.fsm.applied.Load(), max(reached, wrote))}
+	m.Term, m.Hash = s.hashAt(m.Index)
+	return m
+}
+
+// LacksFiles reports whether the applied revisions are known not to include that of a mark.
+func (s *Store) LacksFiles(m Mark) bool {
+	if m.Revision == 0 {
+		return false
+	}
+	files, known := s.machine.FilesDigestAt(m.Revision)
+	return known && files[0] != m.Files || s.machine.Revision() < m.Revision
+}
+
+// Starts lists where the latest incarnations began, the oldest first.
+func (s *Store) Starts() []*pb.IncarnationStart { return s.machine.Starts() }
 
 // Lacks reports whether this log ends before a mark, or is known to have another history there.
 func (s *Store) Lacks(m Mark) bool {

@@ -168,6 +168,9 @@ func (c Config) withDefaults() Config {
 	if c.Reserve == 0 {
 		c.Reserve = defaultReserve
 	}
+	if c.MayLead == nil {
+		c.MayLead = func() bool { return true }
+	}
 	if c.free == nil {
 		c.free = freeSpace
 	}

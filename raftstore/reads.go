@@ -167,6 +167,9 @@ func roleOf(s raft.ServerSuffrage) cluster.Role {
 // Leader returns the leader, as far as this node knows.
 func (s *Store) Leader() (cluster.NodeID, bool) {
 	_, id := s.raft.LeaderWithID()
+	if cluster.NodeID(id) == s.cfg.ID && !s.cfg.MayLead() {
+		return "", false
+	}
 	return cluster.NodeID(id), id != ""
 }
 
@@ -178,7 +181,7 @@ func (s *Store) Quorum() bool {
 		return false
 	}
 	if s.raft.State() == raft.Leader {
-		return true
+		return s.cfg.MayLead()
 	}
 	_, known := s.Leader()
 	return known && time.Since(s.raft.LastContact()) < s.cfg.Tuning.Heartbeat*3/2

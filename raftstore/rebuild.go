@@ -29,6 +29,9 @@ var voteFloorKey = []byte("gatesync-vote-floor")
 // errRebuilding refuses a vote.
 var errRebuilding = errors.New("this node rebuilds its log, and the candidate lacks entries that it had before")
 
+// errMayNotLead refuses this node's vote for itself.
+var errMayNotLead = errors.New("another node may have a newer log")
+
 // position is the last entry of a log.
 type position struct {
 	Term  uint64 `json:"term"`
@@ -185,7 +188,7 @@ func (s *Store) endRebuild() {
 	s.voteFloor.Store(nil)
 }
 
-// ownVote applies mayVoteFor to this node as a candidate. A log that is partly rebuilt may name
+// ownVote applies MayLead and mayVoteFor to this node as a candidate. A log that is partly rebuilt may name
 // this node as the only voter, and then Raft would ask no other node.
 type ownVote struct {
 	raft.StableStore
@@ -194,7 +197,11 @@ type ownVote struct {
 
 // Set implements raft.StableStore. Raft gives up an election if it cannot save its vote.
 func (o ownVote) Set(key, value []byte) error {
-	if o.store.voteFloor.Load() != nil && bytes.Equal(key, candidateKey) && string(value) == string(o.store.cfg.ID) {
+	stands := bytes.Equal(key, candidateKey) && string(value) == string(o.store.cfg.ID)
+	if stands && !o.store.cfg.MayLead() {
+		return errMayNotLead
+	}
+	if stands && o.store.voteFloor.Load() != nil {
 		last, err := lastOf(o.store.disk)
 		if err == nil {
 			err = o.store.mayVoteFor(last)

@@ -27,6 +27,7 @@ type Replayed struct {
 	Term     uint64 // the newest term in which this node has taken part
 	End      uint64 // index of the last entry in the log
 	Servers  []cluster.Member
+	Applied  Mark // the last entry that has reached the machine, without its files
 	sequence uint64
 	unusable error // why no snapshot could be used
 }
@@ -144,6 +145,7 @@ func (r *Replayed) restoreFrom(snapshots *snapshots, f *fsm) error {
 			continue
 		}
 		r.Snapshot, r.Last, r.LastTerm = meta.Index, meta.Index, meta.Term
+		r.Applied = Mark{Index: meta.Index}
 		r.configure(f, meta.Index, meta.Configuration)
 		return nil
 	}
@@ -201,6 +203,9 @@ func (r *Replayed) apply(disk *disk, f *fsm, upTo, mark uint64, tail func(Tailin
 			r.configure(f, index, c)
 		}
 		r.Last, r.LastTerm = entry.Index, entry.Term
+		if f.applied.Load() == index {
+			r.Applied = Mark{Index: index, Term: entry.Term, Hash: hashOf(&entry)}
+		}
 		if index > mark && tail != nil {
 			tail(t)
 		}

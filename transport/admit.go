@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -26,6 +27,9 @@ type incomingConn struct {
 	answer   string // this node's note
 
 	overrules bool // the caller names this node's incarnation, see Arbiter
+
+	summary []byte // the caller's; nil if it does not compare logs
+	logs    exchange
 }
 
 // admit does the handshake of one connection and passes the connection to its
@@ -79,18 +83,25 @@ func (s *Server) shake(ctx context.Context, raw net.Conn) (*incomingConn, error)
 		in.overrules = slices.Contains(hello.SupportedProtos, overruleName(s.cfg.Instance.incarnation()))
 		return choose(hello)
 	}
+	if s.cfg.Compare != nil {
+		conf.NextProtos = append([]string{protoGRPC + comparing, protoRaft + comparing}, conf.NextProtos...)
+	}
 	c := tls.Server(raw, conf)
 	if err := c.HandshakeContext(ctx); err != nil {
 		return nil, err
 	}
 	cs := c.ConnectionState()
-	switch in.protocol = cs.NegotiatedProtocol; in.protocol {
+	switch in.protocol = strings.TrimSuffix(cs.NegotiatedProtocol, comparing); in.protocol {
 	case protoJoin, protoGRPC, protoRaft:
 	default:
 		return nil, errors.New("the caller wants no protocol of ours")
 	}
 	in.peerConn = &peerConn{Conn: c, presented: cs.PeerCertificates, usage: x509.ExtKeyUsageClientAuth}
-	return in, nil
+	var err error
+	if in.protocol != cs.NegotiatedProtocol {
+		in.summary, err = readFrame(c, maxFrame)
+	}
+	return in, err
 }
 
 // weigh decides whether a caller is accepted. other is the run that speaks
@@ -108,25 +119,15 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 	// as it likes.
 	m := s.cfg.Identity.now.Load()
 	v, err = s.judge(in.peerConn, in.raw.RemoteAddr().String(), m, in.presented)
-	if in.overrules && (v == verdictOK || v == verdictNotMember) {
-		overruled(s.cfg.Arbiter, in.peer, in.is)
+	if v == verdictOK || v == verdictNotMember && in.peer != "" { // this node's log may have lost the caller's admission
+		if err := s.hearLog(in, v == verdictOK); err != nil {
+			return verdictHistory, "", err
+		}
 	}
 	if v != verdictOK {
-		if v == verdictNotMember && in.peer != "" { // this node's log may have lost the caller's admission
-			if err := s.sameHistory(in); err != nil {
-				return verdictHistory, "", err
-			}
-			in.answer = ""
-		}
-		if v == verdictNotMember && in.is.Start > 0 { // commands that run once name no start
-			s.dialer().noteOutsider(in.peer, hostOf(in.raw), in.is)
-		}
 		return v, "", err
 	}
-	if err := s.sameHistory(in); err != nil {
-		return verdictHistory, "", err
-	}
-	v, other = s.judgeRun(in.peerConn, in.is, in.raw, slices.Concat(in.chain[1:], m.roots), in.proof)
+	v, other = s.judgeRun(in, slices.Concat(in.chain[1:], m.roots))
 	return v, other, nil
 }
 
@@ -136,7 +137,15 @@ func (s *Server) greet(in *incomingConn, v verdict, other string, why error) boo
 	g := greeting{Verdict: v, Clock: s.cfg.Now().UnixNano(), Cluster: s.cfg.ClusterID, Node: s.cfg.Self, Instance: s.cfg.Instance, Other: other, Proof: s.cfg.Proof()}
 	g.Note, g.Overrules = in.answer, overrules(s.cfg.Arbiter)
 	s.cfg.Formats.tell(&g)
+	g.Compares = in.logs.Comparison != nil
 	err := writeGreeting(in.Conn, g)
+	if err == nil && g.Compares {
+		cas := slices.Concat(in.chain[1:], s.cfg.Identity.now.Load().roots)
+		err = in.logs.serve(in.Conn, s.dialer().proven(in.is, in.proof, cas))
+	}
+	if err == nil && v == verdictNotMember && in.is.Start > 0 { // commands that run once name no start
+		s.dialer().noteOutsider(in.peer, hostOf(in.raw), in.is)
+	}
 	if err == nil && v == verdictOK {
 		return true
 	}
@@ -167,15 +176,15 @@ func (s *Server) judge(c *peerConn, addr string, m *keyMaterial, presented []*x5
 	return verdictOK, nil
 }
 
-// judgeRun decides whether this run of a member is accepted. proof is what it
-// shows for its incarnation, and cas are the CAs that may have signed the proof.
-func (s *Server) judgeRun(to *peerConn, is Instance, raw net.Conn, cas []*x509.Certificate, proof string) (v verdict, other string) {
+// judgeRun decides whether this run of a member is accepted. cas may have signed its incarnation.
+func (s *Server) judgeRun(in *incomingConn, cas []*x509.Certificate) (v verdict, other string) {
+	to, is, raw, proof := in.peerConn, in.is, in.raw, in.proof
 	ours, theirs := s.cfg.Instance.incarnation(), is.incarnation()
 	switch {
 	case theirs < ours:
 		return verdictOlder, ""
 	case theirs > ours:
-		if s.cfg.Refused != nil {
+		if s.cfg.Refused != nil && in.summary == nil {
 			s.cfg.Refused(&IncarnationError{
 				Addr: raw.RemoteAddr().String(), Node: to.peer, Ours: ours, Theirs: theirs,
 				Proven: lifeProven(s.cfg.ClusterID, theirs, proof, cas),

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,6 +11,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -39,6 +41,7 @@ type dialer struct {
 	outsider  func(cluster.NodeID, string, cluster.Incarnation) // see Config.Outsider
 	arbiter   Arbiter                                           // may be nil
 	history   History                                           // may be nil
+	compare   func(cluster.NodeID, string) (Comparison, error)  // may be nil
 }
 
 // dial connects to an address and identifies the node there. If want is set, any
@@ -49,13 +52,13 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 	var peer cluster.NodeID
 	var chain []*x509.Certificate
 	conf := clientConfig(proto)
-	conf.NextProtos = append(introduction(proto, d.self, d.proof), d.noteFor(want)...)
-	if in := overrules(d.arbiter); in != 0 {
-		conf.NextProtos = append(conf.NextProtos, overruleName(in))
+	conf.NextProtos = append(introduction(proto, d.self, d.proof), d.releasedNames(want)...)
+	if d.compare != nil {
+		conf.NextProtos = append(conf.NextProtos, proto+comparing)
 	}
 	conf.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &m.cert, nil }
 	conf.VerifyConnection = func(cs tls.ConnectionState) (err error) {
-		if cs.NegotiatedProtocol != proto {
+		if strings.TrimSuffix(cs.NegotiatedProtocol, comparing) != proto {
 			return &NotGatesyncError{Addr: addr, Err: errors.New("it speaks TLS, but not our protocol")}
 		}
 		peer, chain, err = v.identify(addr, cs.PeerCertificates, x509.ExtKeyUsageServerAuth)
@@ -64,13 +67,23 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 		}
 		return err
 	}
-	c, g, err := shake(ctx, d.timeout, addr, want, conf)
+	var logs exchange
+	c, g, err := shakeAnd(ctx, d.timeout, addr, want, conf, func(c *tls.Conn) (greeting, error) {
+		if c.ConnectionState().NegotiatedProtocol == proto {
+			return readGreeting(c)
+		}
+		return logs.call(c, func() (Comparison, error) { return d.compare(peer, addr) })
+	})
 	if err != nil {
-		return nil, g, err
+		return nil, g, cmp.Or(logs.failed, err)
 	}
-	err = d.judge(addr, m, chain, g)
-	if (err == nil || errors.Is(err, cluster.ErrNotMember)) && g.Cluster == d.clusterID && g.Overrules == d.self.incarnation() {
-		overruled(d.arbiter, peer, g.Instance)
+	cas := slices.Concat(chain[1:], m.roots)
+	if err = d.judge(addr, m, chain, g); g.Cluster == d.clusterID && (err == nil || errors.Is(err, cluster.ErrNotMember)) {
+		if g.Compares = logs.answer != nil; g.Compares {
+			err = cmp.Or(logs.Judge(logs.answer, d.proven(g.Instance, g.Proof, cas), g.refusesRun()), err)
+		} else if g.Overrules == d.self.incarnation() {
+			overruled(d.arbiter, peer, g.Instance)
+		}
 	}
 	if err != nil {
 		if errors.Is(err, cluster.ErrNotMember) && g.Cluster == d.clusterID {
@@ -88,7 +101,7 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 	}
 	// The incarnation is compared first, because the log of another one has no
 	// meaning here.
-	err = d.sameLife(addr, peer, g, slices.Concat(chain[1:], m.roots))
+	err = d.sameLife(addr, peer, g, cas)
 	if err == nil {
 		err = d.formats.judge(addr, g)
 	}
@@ -157,7 +170,7 @@ func (d dialer) sameLife(addr string, peer cluster.NodeID, g greeting, cas []*x5
 		return fmt.Errorf("%s finds out whether another daemon with this node's identity is alive: it answers in some seconds", addr)
 	}
 	if err != nil {
-		if d.refused != nil {
+		if d.refused != nil && (!g.Compares || ours == theirs) {
 			d.refused(err)
 		}
 		return err
@@ -202,6 +215,13 @@ func clientConfig(proto string) *tls.Config {
 // shake connects, does the TLS handshake and reads the greeting, all within
 // timeout. It returns errors of VerifyConnection unchanged.
 func shake(ctx context.Context, timeout time.Duration, addr string, node cluster.NodeID, conf *tls.Config) (*tls.Conn, greeting, error) {
+	return shakeAnd(ctx, timeout, addr, node, conf, func(c *tls.Conn) (greeting, error) { return readGreeting(c) })
+}
+
+// shakeAnd is shake with another way to get the greeting.
+func shakeAnd(
+	ctx context.Context, timeout time.Duration, addr string, node cluster.NodeID, conf *tls.Config, talk func(*tls.Conn) (greeting, error),
+) (*tls.Conn, greeting, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	raw, err := connect(ctx, addr)
@@ -211,7 +231,10 @@ func shake(ctx context.Context, timeout time.Duration, addr string, node cluster
 	c := tls.Client(raw, conf)
 	// Only closing the socket ends a read when ctx ends.
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	g, err := greetedBy(ctx, c)
+	var g greeting
+	if err = c.HandshakeContext(ctx); err == nil {
+		g, err = talk(c)
+	}
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -223,13 +246,6 @@ func shake(ctx context.Context, timeout time.Duration, addr string, node cluster
 		return nil, g, handshakeError(addr, node, err)
 	}
 	return c, g, nil
-}
-
-func greetedBy(ctx context.Context, c *tls.Conn) (greeting, error) {
-	if err := c.HandshakeContext(ctx); err != nil {
-		return greeting{}, err
-	}
-	return readGreeting(c)
 }
 
 // handshakeError tells apart a port of another program, a broken connection and

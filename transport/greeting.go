@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -46,6 +45,8 @@ type greeting struct {
 	Other    string   `json:"other,omitempty"`
 	// Proof that the server's incarnation exists, see incarnation.go.
 	Proof string `json:"proof,omitempty"`
+	// Compares is set if the server's summary and answer follow, see Comparison.
+	Compares bool `json:"compares,omitempty"`
 	// Note is about the server's log, see History.
 	Note string `json:"note,omitempty"`
 	// Overrules is an incarnation whose nodes should return, see Arbiter.
@@ -59,21 +60,12 @@ func writeGreeting(w io.Writer, g greeting) error {
 	if err != nil {
 		return fmt.Errorf("greeting: %w", err)
 	}
-	_, err = w.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(body))), body...))
-	return err
+	return writeFrames(w, body)
 }
 
 func readGreeting(r io.Reader) (greeting, error) {
-	var size [2]byte
-	if _, err := io.ReadFull(r, size[:]); err != nil {
-		return greeting{}, fmt.Errorf("greeting: %w", err)
-	}
-	n := binary.BigEndian.Uint16(size[:])
-	if n > maxGreeting {
-		return greeting{}, fmt.Errorf("greeting of %d bytes, the limit is %d", n, maxGreeting)
-	}
-	body := make([]byte, n)
-	if _, err := io.ReadFull(r, body); err != nil {
+	body, err := readFrame(r, maxGreeting)
+	if err != nil {
 		return greeting{}, fmt.Errorf("greeting: %w", err)
 	}
 	var g greeting
@@ -81,6 +73,11 @@ func readGreeting(r io.Reader) (greeting, error) {
 		return greeting{}, fmt.Errorf("greeting: %w", err)
 	}
 	return g, nil
+}
+
+// refusesRun reports whether the server takes the caller for a copy or an older state.
+func (g greeting) refusesRun() bool {
+	return g.Verdict == verdictTwin || g.Verdict == verdictPast || g.Verdict == verdictWentBack
 }
 
 func (g greeting) clock() time.Time { return time.Unix(0, g.Clock) }

@@ -63,7 +63,7 @@ func (s *Server) dialer() dialer {
 	return dialer{
 		clusterID: s.cfg.ClusterID, lookup: s.cfg.Lookup, identity: s.cfg.Identity, timeout: s.cfg.HandshakeTimeout,
 		formats: s.cfg.Formats, self: s.cfg.Instance, proof: s.cfg.Proof(), instances: s.cfg.Instances, refused: s.cfg.Refused,
-		outsider: s.cfg.Outsider, history: s.cfg.History, arbiter: s.cfg.Arbiter,
+		outsider: s.cfg.Outsider, history: s.cfg.History, arbiter: s.cfg.Arbiter, compare: s.cfg.Compare,
 	}
 }
 

@@ -60,8 +60,10 @@ type Config struct {
 	// Outsider is called after a handshake, in either direction, in which a node with this cluster's
 	// id and another incarnation was refused as no member. It may be nil and must not block.
 	Outsider func(id cluster.NodeID, addr string, in cluster.Incarnation)
-	// History compares the logs of both ends in each handshake. It may be nil.
-	History History
+	// Compare begins the comparison of logs with a node, in each handshake. dialed is "" for a caller. It may be nil.
+	Compare func(peer cluster.NodeID, dialed string) (Comparison, error)
+	// History and Arbiter are for nodes without Compare. Refused hears only of such nodes' incarnations.
+	History History      // may be nil
 	Arbiter Arbiter      // may be nil
 	Log     *slog.Logger // nil: silent
 	// Now is the clock that certificates are judged by; nil: the system's.

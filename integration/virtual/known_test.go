@@ -15,21 +15,13 @@ type knownFailure struct {
 
 // knownFailures is the one list of them. Move the script to testdata when its fault is fixed.
 func knownFailures() []knownFailure {
-	twoLogs := []rule{ruleSettles, ruleCurrent, ruleKept, ruleRuns, ruleInnocent, ruleOneHolder, ruleAvailable, ruleBad}
 	return []knownFailure{
-		// Commands and the order of changes.
 		{"wait-after-a-take-back", []rule{ruleRuns}, []fact{authorFirst, itIsEdit, itIsGone, harmWritten}},
 		{"wait-for-a-lost-conflict", []rule{ruleRuns}, []fact{itConflicts, itIsReplaced}},
 		{"approve-reports-a-failure", []rule{ruleApprove}, []fact{authorFirst}},
 		{"innocent-change-taken-back", []rule{ruleInnocent}, []fact{authorFirst, harmWritten}},
 		{"typo-takes-back-an-earlier-change", []rule{ruleInnocent}, []fact{authorFirst, typoWritten}},
 		{"bad-edit-of-a-lone-gateway", []rule{ruleBad}, []fact{authorFirst, onlyOnAuthor}},
-
-		// Logs and locks.
-		{"deletion-beside-an-old-log", []rule{ruleRuns}, []fact{restoredAlone, itIsEdit, itIsGone}},
-		{"restored-survivor", twoLogs, []fact{pair, restoredLog, earlierEra}},
-		{"takeover-ignores-the-third", twoLogs, []fact{pair, grown, rebuilt}},
-		{"takeover-without-the-content", []rule{ruleSettles, ruleAvailable}, []fact{pair, rebuilt, largeWritten}},
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -18,12 +19,14 @@ const (
 	limitLostDisk    limit = "Uncommitted edits, held changes and saved copies are lost with their node's disk"
 	limitPairDisk    limit = "If the voter of two gateways loses its disk, the changes that had not reached the other gateway are lost"
 	limitPairFork    limit = "A restored voter of two gateways acknowledges writes until it meets the other one"
+	limitOutgrown    limit = "A member that has missed the growth of its pair may take over while it reaches no newer one"
 	limitPairApart   limit = "One of two machines is ready while the other is down, even if it has just started and has missed changes"
 	limitRecover     limit = "Changes that only the lost voters had committed are no longer in the cluster"
 	limitOldCluster  limit = "they continue as the old cluster until they reach the recovered node"
 	limitRejoin      limit = "Changes that only they have are saved as copies on them"
 	limitJoiner      limit = "Files there that differ from the cluster's are replaced"
 	limitOldTree     limit = "A file system that was rolled back to a snapshot is not detected, and its old files count as edits"
+	limitUnseen      limit = "a newer file that you delete before the daemon has seen it comes back"
 	limitAuthorStops limit = "It is taken back after 30 seconds, or after 10 if the node is silent"
 	limitRefuses     limit = "The gateway keeps its files and its traffic"
 	limitLastResort  limit = "a node that is unready only because of held deletions or a lost directory stays ready"
@@ -53,7 +56,6 @@ func (o *oracle) keepOnly(l limit, survivors ...*vcluster.Node) {
 func (o *oracle) lostDisk(n *vcluster.Node, how fact) {
 	defer o.lock()()
 	o.note(n, how)
-	o.era++
 	o.of(n).files, o.of(n).edits, o.of(n).joins = nil, nil, how == rebuilt
 	if o.facts[pair] && n.Role == vcluster.Member {
 		o.keepOnly(limitPairDisk, slices.DeleteFunc(o.c.Gateways(), func(g *vcluster.Node) bool { return g == n || g.Role != n.Role })...)
@@ -68,16 +70,12 @@ func (o *oracle) uninstalled(n *vcluster.Node) {
 }
 
 // restored notes the restore of a snapshot. before has the files that the trees had.
-func (o *oracle) restored(n *vcluster.Node, part vcluster.Part, taken snapshot, before vcluster.Files) {
-	earlier := taken.era < o.currentEra()
+func (o *oracle) restored(n *vcluster.Node, part vcluster.Part, taken vhost.Image, before vcluster.Files) {
 	if part != vcluster.TreesOnly {
 		o.lostDisk(n, restoredLog)
 	}
 	defer o.lock()()
-	if earlier {
-		o.note(n, earlierEra)
-	}
-	for path := range taken.image { // the marker of a new node gets another inode, so its tree looks like a copy
+	for path := range taken { // the marker of a new node gets another inode, so its tree looks like a copy
 		if filepath.Base(path) == manifest.MarkerDir {
 			o.of(n).joins = true
 		}
@@ -99,7 +97,6 @@ func (o *oracle) restored(n *vcluster.Node, part vcluster.Part, taken snapshot, 
 func (o *oracle) recovered(n *vcluster.Node) {
 	defer o.lock()()
 	o.note(n, recovery)
-	o.era++
 	o.keepOnly(limitRecover, n)
 }
 
@@ -132,14 +129,32 @@ func (o *oracle) namesCertificate() bool {
 func (o *oracle) excusesFork(n *vcluster.Node, since time.Time) bool {
 	var never time.Time
 	restoredApart := slices.ContainsFunc(o.troubled(never, restoredLog), func(old *vcluster.Node) bool { return o.apart(old, since) })
-	return o.excuse(limitPairFork, o.facts[pair] && restoredApart) ||
+	return o.excuse(limitPairFork, o.facts[pair] && restoredApart) || o.excuse(limitOutgrown, o.outgrown(since)) ||
 		o.excuse(limitOldCluster, o.facts[recovery] && !o.of(n).had(never, recovery) && o.apart(n, since))
+}
+
+// outgrown reports whether a pair has grown and lost a disk, and the new node may have been out of reach since some time.
+func (o *oracle) outgrown(since time.Time) bool {
+	var never time.Time
+	since = since.Add(-reconnectTime)
+	away := func(n *vcluster.Node) bool {
+		return len(o.troubled(since, badLink)) > 0 || o.of(n).had(since, noPower, noDaemon, frozen)
+	}
+	return o.facts[pair] && (o.facts[rebuilt] || o.facts[restoredLog]) && slices.ContainsFunc(o.troubled(never, grown), away)
 }
 
 func (o *oracle) excusesOverlap(taker, holder *vcluster.Node) bool {
 	now := time.Now()
 	return o.excuse(limitFrozenLock, o.of(holder).had(now.Add(-reconnectTime), frozen)) ||
 		o.excusesFork(taker, now) || o.excusesFork(holder, now)
+}
+
+// excusesRemoval reports whether a removal leaves the same state as the restore of the whole disk.
+func (o *oracle) excusesRemoval(w *write) bool {
+	m := o.of(w.node)
+	restored, is := m.suffered[restoredAlone]
+	unseen := is && m.readySince.Before(restored) && m.had(w.at.Add(-time.Second), noPower, noDaemon)
+	return o.excuse(limitUnseen, w.content == "" && unseen)
 }
 
 // excusesLoss reports whether an edit that no command has acknowledged may be lost.

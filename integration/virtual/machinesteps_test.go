@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
-	"github.com/gatesync/gatesync/internal/testbed/vhost"
 )
 
 func machineVerbs() map[string]verb {
@@ -126,13 +125,8 @@ type snapshotName struct {
 	name string
 }
 
-type snapshot struct {
-	image vhost.Image
-	era   int // see oracle.era
-}
-
 func (s *session) snapshot(args []string) error {
-	s.snapshots[snapshotName{s.node, args[0]}] = snapshot{s.node.Snapshot(), s.oracle.currentEra()}
+	s.snapshots[snapshotName{s.node, args[0]}] = s.node.Snapshot()
 	return nil
 }
 
@@ -147,7 +141,7 @@ func (s *session) restore(args []string) error {
 	}
 	s.powerOff(s.node)
 	before := s.node.Files()
-	s.node.Restore(taken.image, part)
+	s.node.Restore(taken, part)
 	s.oracle.restored(s.node, part, taken, before)
 	return nil
 }

@@ -49,7 +49,6 @@ const (
 	restoredLog   fact = "log restored"
 	restoredAlone fact = "data directory restored alone"
 	restoredTrees fact = "trees restored"
-	earlierEra    fact = "snapshot from before a rebuild, a restore or a recovery"
 	recovery      fact = "recovered"
 	grown         fact = "grown"
 	approval      fact = "approve used"
@@ -94,7 +93,6 @@ type oracle struct {
 	ledger     ledger
 	machines   map[*vcluster.Node]*machine
 	facts      map[fact]bool
-	era        int       // counts the rebuilds, restores and recoveries
 	anyReady   time.Time // when a gateway was last ready
 	violations []violation
 	counts     map[string]int // of judgements, and of the limits that have excused something
@@ -165,11 +163,6 @@ func (o *oracle) added(n *vcluster.Node) {
 	defer o.lock()()
 	o.note(n, grown)
 	o.of(n).joins = true
-}
-
-func (o *oracle) currentEra() int {
-	defer o.lock()()
-	return o.era
 }
 
 func (o *oracle) knows(f fact) bool {

@@ -122,7 +122,8 @@ func (o *oracle) edited(w *write, replaced string) {
 	w.replaced = o.ledger.find(w.file, replaced)
 	o.record(w)
 	m := o.of(w.node)
-	w.beforeJoin = m.joins
+	stillHeld := w.replaced != nil && w.replaced.beforeJoin && !w.replaced.spread && w.replaced.acknowledged.IsZero()
+	w.beforeJoin, w.excused = m.joins || stillHeld, o.excusesRemoval(w)
 	m.edits = append(slices.DeleteFunc(m.edits, func(e *write) bool { return e.file == w.file }), w)
 }
 

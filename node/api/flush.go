@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/node/internal/lineage"
+	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -68,7 +68,7 @@ func (s *localService) flushMembers(ctx context.Context, open []*trees.Tree) (ma
 // hasNewerLog reports whether a call has failed because this node was restored, or the cluster was recovered without it.
 func hasNewerLog(err error) bool {
 	var other *transport.IncarnationError
-	return errors.As(err, new(*lineage.RestoredError)) || errors.As(err, &other) && other.Newer()
+	return errors.Is(err, pair.ErrSuperseded) || errors.As(err, &other) && other.Newer()
 }
 
 // Flush answers when the edits that wait on this node are committed.

@@ -60,7 +60,12 @@ func (r *Record) SaveStore(id string) error {
 
 // Yield saves that this node gives up its log and rejoins in another incarnation.
 func (r *Record) Yield(to cluster.Incarnation) error {
-	return r.change(func(f *NodeFile) { f.YieldTo = to })
+	return r.change(func(f *NodeFile) { f.YieldTo, f.KeepTrees = to, false })
+}
+
+// Follow is Yield for an incarnation that has all revisions of this node, whose edits therefore stay valid.
+func (r *Record) Follow(to cluster.Incarnation) error {
+	return r.change(func(f *NodeFile) { f.YieldTo, f.KeepTrees = to, true })
 }
 
 // Rebuilding returns why the node abandoned its state, and "" once it has rebuilt it.

@@ -94,6 +94,12 @@ func (d Dir) setAside(f *NodeFile, logger *slog.Logger) error {
 			return err
 		}
 	}
+	if f.KeepTrees {
+		logger.Info("another node has taken the vote over, so this node follows its log", "incarnation", f.YieldTo.String(), "old_log", aside)
+		f.ContinueInto(f.YieldTo)
+		f.HasLog, f.YieldTo, f.KeepTrees = false, 0, false
+		return d.WriteNode(*f)
+	}
 	logger.Warn(what+": it archives its old log and rejoins as a non-voter; "+
 		"files that only this node has are saved as copies (`gatesync conflicts`)",
 		"incarnation", f.YieldTo.String(), "old_log", aside)

@@ -47,7 +47,9 @@ type Divergence struct {
 	Record  *datadir.Record
 	// Rebuilt reports whether the log is read and all trees were compared with it.
 	Rebuilt func(context.Context) bool
-	Logger  *slog.Logger
+	// Superseded returns why another node has a newer log, or "". It may be nil.
+	Superseded func() string
+	Logger     *slog.Logger
 
 	mu      sync.Mutex
 	voters  map[cluster.NodeID]*voterDigests
@@ -79,6 +81,9 @@ func (d *Divergence) State() *pb.StateCheck {
 	default:
 		s.Diverged = d.Record.Rebuilding()
 		s.Rebuilding = s.Diverged != ""
+	}
+	if s.Diverged == "" && d.Superseded != nil {
+		s.Diverged = d.Superseded()
 	}
 	return s
 }

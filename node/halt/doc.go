@@ -1,8 +1,7 @@
 // Package halt decides when a node must stop, because it is not safe to continue.
 //
-//   - IncarnationGuard listens to members that refuse this node. The cluster may have been recovered
-//     without this node. Or the data directory is a copy, or an old one, and its node
-//     could vote twice. Not every member is believed: refusalevidence.go has the rules.
+//   - IncarnationGuard listens to members that refuse this node. The data directory may be a copy,
+//     or an old one, and its node could vote twice. Package lineage decides between two logs.
 //   - Divergence compares the digest of the node's state with those of the voters. It stops a
 //     node whose state is not the cluster's, so that the node rebuilds it: verdict.go has the rules.
 //   - Format stops the node when the cluster's log has a format that this version does

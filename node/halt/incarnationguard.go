@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/members"
 	"github.com/gatesync/gatesync/node/peers"
@@ -43,7 +41,6 @@ type Life struct {
 	file    datadir.NodeFile
 	atStart raftstore.Peeked
 	members *members.Members
-	book    *peers.Book
 
 	log      atomic.Pointer[raftstore.Store]
 	refused  chan error
@@ -63,8 +60,8 @@ type claim struct {
 
 // NewIncarnationGuard returns the IncarnationGuard of a node. atStart is what its log on disk said when the daemon
 // started.
-func NewIncarnationGuard(file datadir.NodeFile, atStart raftstore.Peeked, m *members.Members, book *peers.Book) *IncarnationGuard {
-	return &IncarnationGuard{file: file, atStart: atStart, members: m, book: book, refused: make(chan error, 1)}
+func NewIncarnationGuard(file datadir.NodeFile, atStart raftstore.Peeked, m *members.Members, _ *peers.Book) *IncarnationGuard {
+	return &IncarnationGuard{file: file, atStart: atStart, members: m, refused: make(chan error, 1)}
 }
 
 // SetLog adds the log once it is open.
@@ -108,8 +105,7 @@ func (l *IncarnationGuard) Refused(err error) {
 	var other *transport.IncarnationError
 	if errors.As(err, &other) && !other.Yield() {
 		if other.Newer() {
-			l.doubted.Store(&claim{at: time.Now(), text: err.Error()})
-			l.note(other.Node, "a newer incarnation of the cluster", err)
+			l.Doubt(other.Node, err)
 		}
 		return
 	}
@@ -123,9 +119,11 @@ func (l *IncarnationGuard) Refused(err error) {
 // port.
 func (l *IncarnationGuard) NoteIn(r *transport.Refusals) { l.refusals.Store(r) }
 
-func (l *IncarnationGuard) note(id cluster.NodeID, what string, err error) {
+// Doubt records a claim of another node on which this node does not act.
+func (l *IncarnationGuard) Doubt(id cluster.NodeID, err error) {
+	l.doubted.Store(&claim{at: time.Now(), text: err.Error()})
 	if r := l.refusals.Load(); r != nil {
-		r.Note(string(id), what, err)
+		r.Note(string(id), "its claim about the cluster", err)
 	}
 }
 
@@ -141,26 +139,16 @@ func (l *IncarnationGuard) Doubted() string {
 // not go on. From then on the node takes no part in Raft. If the cluster was recovered
 // without it, Run first writes that to node.json and then returns a *YieldError.
 func (l *IncarnationGuard) Run(ctx context.Context, record *datadir.Record) error {
-	log := l.log.Load()
-	led := time.Now() // when this node last knew a leader, or started
 	var err error
-	for err == nil {
-		pulse.Idle(ctx)
+	for pulse.Idle(ctx); err == nil; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-periodic.Next(time.Second):
 		case err = <-l.refused:
-		}
-		pulse.Busy(ctx, pulse.Short)
-		if _, ok := log.Leader(); ok {
-			led = time.Now()
-		}
-		if err != nil {
-			err = l.believed(err, time.Since(led))
+			err = l.believed(err)
 		}
 	}
-	log.Silence()
+	l.log.Load().Silence()
 	var newer *transport.IncarnationError
 	if !errors.As(err, &newer) {
 		return err
@@ -171,37 +159,32 @@ func (l *IncarnationGuard) Run(ctx context.Context, record *datadir.Record) erro
 	return &YieldError{To: newer.Theirs, Addr: newer.Addr}
 }
 
-// believed returns err if this node believes the member that said it, and else nil.
-func (l *IncarnationGuard) believed(err error, alone time.Duration) error {
+// believed returns err if a member has said it, and else nil.
+func (l *IncarnationGuard) believed(err error) error {
 	from := speaker(err)
-	_, named := l.book.Address(from)
-	var life *transport.IncarnationError
-	why := refusalEvidence{
-		life: errors.As(err, &life), read: l.members.LogRead(), member: cluster.Contains(l.log.Load().Members(), from),
-		removed: l.atStart.Removed[string(from)], named: named, alone: alone,
-	}.doubt()
-	if life != nil && l.outgrew(life, alone) {
-		err = fmt.Errorf("%s at %s has missed a change of the voters and continues as a second cluster, so this node keeps its log. "+
-			"That cluster returns once this one has a majority. If it stays, then on each of its nodes, %s", life.Node, life.Addr, cluster.JoinAgain)
-		l.note(from, "its refusal of this node", err)
-		l.doubted.Store(&claim{at: time.Now(), text: err.Error()})
-		return nil
-	}
-	if why == "" {
+	if l.members.Is(from) && !l.atStart.Removed[string(from)] {
 		return err
 	}
-	err = fmt.Errorf("ignored, %s: %w", why, err)
-	l.note(from, "its refusal of this node", err)
-	if why != readsFirst {
-		l.doubted.Store(&claim{at: time.Now(), text: err.Error() + ". If it did happen there: " + cluster.JoinAgain})
-	}
+	l.Doubt(from, fmt.Errorf("ignored, it is not a member of the cluster: %w. If it did happen there: %s", err, cluster.JoinAgain))
 	return nil
 }
 
-// outgrew reports whether a newer incarnation rests on outdated voters.
-func (l *IncarnationGuard) outgrew(e *transport.IncarnationError, alone time.Duration) bool {
-	view, err := pair.ViewOf(l.log.Load(), l.file.Node, e.Ours, l.atStart.Format)
-	return err == nil && view.Outgrew(e.Theirs, alone)
+// speaker returns the member that refused this node.
+func speaker(err error) cluster.NodeID {
+	var (
+		life *transport.IncarnationError
+		twin *transport.TwinError
+		back *transport.WentBackError
+	)
+	switch {
+	case errors.As(err, &life):
+		return life.Node
+	case errors.As(err, &twin):
+		return twin.Node
+	case errors.As(err, &back):
+		return back.Node
+	}
+	return ""
 }
 
 // NewLife is the former name of NewIncarnationGuard.

@@ -180,21 +180,30 @@ func (r *Recovery) Do() (Recovered, error) {
 	if err := r.Facts.Needless(); err != nil {
 		return Recovered{}, err
 	}
-	return r.begin(nil, 0)
+	return r.begin(Succession{}, nil)
 }
 
-// begin writes the log of the next incarnation, in which only the token keep is valid. keep may be nil.
-func (r *Recovery) begin(keep *pb.PutToken, takeover cluster.Incarnation) (Recovered, error) {
-	next := cmp.Or(takeover, max(r.file.CurrentIncarnation(), r.log.Machine.Incarnation()).Next())
-	begin := &pb.BeginIncarnation{Incarnation: uint64(next)}
-	if err := r.log.Machine.Begin(begin, string(r.file.Node), time.Now().UnixNano()); err != nil {
+// begin writes the log of the next incarnation. If has is set, revisions whose content it does not find are taken back.
+func (r *Recovery) begin(s Succession, has func(manifest.Digest) bool) (Recovered, error) {
+	m, now := r.log.Machine, time.Now().UnixNano()
+	next := cmp.Or(s.Takeover, max(r.file.CurrentIncarnation(), m.Incarnation(), s.Above).Next())
+	start := &pb.IncarnationStart{
+		Incarnation: uint64(next), Founder: string(r.file.Node), Deposed: s.Deposed, Index: r.log.Applied.Index, Hash: r.log.Applied.Hash,
+	}
+	if s.Takeover == 0 {
+		start.Cause = pb.IncarnationStart_RECOVER
+	}
+	if err := m.Branch(start, nil, now); err != nil {
 		return Recovered{}, err
 	}
-	if m := r.log.Machine; keep != nil {
-		put := &pb.Command{Format: m.Format(), TimeNs: time.Now().UnixNano(), Do: &pb.Command_PutToken{PutToken: keep}}
+	if s.Token != nil {
+		put := &pb.Command{Format: m.Format(), TimeNs: now, Do: &pb.Command_PutToken{PutToken: s.Token}}
 		if err := machine.OutcomeErr(m.Apply(put)); err != nil {
 			return Recovered{}, err
 		}
+	}
+	if has != nil {
+		m.TakeBackLost(func(tree string) manifest.Revision { return max(s.Complete, s.Applied[tree]) }, has, string(r.file.Node), now)
 	}
 	fresh := r.dir.NewRaft()
 	if err := os.RemoveAll(fresh); err != nil { // of an interrupted attempt

@@ -3,6 +3,7 @@ package offline
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"google.golang.org/grpc"
@@ -10,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
@@ -30,10 +32,20 @@ func (n RunningNode) RecoveryFacts(ctx context.Context, cfg config.Config) (Reco
 	return r.Facts, err
 }
 
-// RecoverClosed recovers a node that its daemon has just closed for that. It asks no member, because the daemon
-// has done so while it still answered its load balancer. keep is a token that stays valid, or nil. takeover is the
-// incarnation with which the node takes the vote by itself, or 0 if an operator has decided.
-func RecoverClosed(cfg config.Config, keep *pb.PutToken, takeover cluster.Incarnation) (_ Recovered, err error) {
+// Succession describes the next incarnation.
+type Succession struct {
+	Takeover cluster.Incarnation // with which the node takes the vote by itself; 0 if an operator has decided
+	Above    cluster.Incarnation // the newest one that the node has met
+	Deposed  []string            // the voters that a takeover has found to be lost
+	Token    *pb.PutToken        // the only one that stays valid; may be nil
+	Complete manifest.Revision   // up to this revision, a survivor has stored all content
+
+	Applied map[string]manifest.Revision // up to these, the content is in this node's trees
+}
+
+// Begin recovers a node that its daemon has just closed for that. It asks no member, because the daemon
+// has done so while it still answered its load balancer.
+func (s Succession) Begin(cfg config.Config) (_ Recovered, err error) {
 	r := &Recovery{dir: datadir.Dir(cfg.DataDir), Now: time.Now}
 	if r.lock, err = r.dir.LockWhenFree(); err != nil {
 		return Recovered{}, err
@@ -42,5 +54,23 @@ func RecoverClosed(cfg config.Config, keep *pb.PutToken, takeover cluster.Incarn
 	if err := r.readLog(); err != nil {
 		return Recovered{}, err
 	}
-	return r.begin(keep, takeover)
+	if len(s.Deposed) == 0 { // the lost voters may return with their content
+		return r.begin(s, nil)
+	}
+	blobs, err := content.OpenBlobs(r.dir, cfg, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return Recovered{}, err
+	}
+	defer func() { err = errors.Join(err, blobs.Close()) }()
+	if r.file.Store != blobs.ID() && (r.file.Store != "" || s.Complete == 0 && len(s.Applied) == 0) { // a new store says nothing about the trees
+		return r.begin(s, nil)
+	}
+	return r.begin(s, blobs.Has)
+}
+
+// RecoverClosed is Succession.Begin with a token and the incarnation of a takeover.
+//
+// Deprecated: Use Succession.Begin.
+func RecoverClosed(cfg config.Config, keep *pb.PutToken, takeover cluster.Incarnation) (Recovered, error) {
+	return Succession{Takeover: takeover, Token: keep}.Begin(cfg)
 }

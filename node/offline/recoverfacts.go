@@ -44,6 +44,9 @@ type RecoveryFacts struct {
 	KnownCommitted uint64              `json:"known_committed"`
 	Uncertain      []UncertainRevision `json:"uncertain"`
 	Missing        []MissingContent    `json:"missing_content"` // committed, and not on this node
+
+	// Disputed is set if the daemon has met another history, and needs a person to choose.
+	Disputed bool `json:"disputed,omitempty"`
 }
 
 // RecoveryMember is another member, as known here.
@@ -101,6 +104,9 @@ func (f *RecoveryFacts) uncertain(t raftstore.Tailing) {
 
 // Needless returns why the cluster needs no recovery, and nil if it needs one.
 func (f *RecoveryFacts) Needless() error {
+	if f.Disputed {
+		return nil
+	}
 	if f.Voter && !slices.ContainsFunc(f.Members, func(m RecoveryMember) bool { return m.Voter }) {
 		return errors.New("this node is already the only voter and needs no other member: let its daemon run")
 	}

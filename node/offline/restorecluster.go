@@ -85,8 +85,8 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	next := state.Machine.Incarnation().Next()
 	now := time.Now().UnixNano()
 	founder := cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Joined: now, Epoch: 1, Format: logformat.Max}
-	begin := &pb.BeginIncarnation{Incarnation: uint64(next), Founder: machine.FromMember(founder)}
-	if err := state.Machine.Begin(begin, string(made.Node), now); err != nil {
+	start := &pb.IncarnationStart{Incarnation: uint64(next), Cause: pb.IncarnationStart_BACKUP, Founder: string(made.Node)}
+	if err := state.Machine.Branch(start, machine.FromMember(founder), now); err != nil {
 		return made, sum, err
 	}
 	if err := state.Rebegin(d.Raft(), made.Node); err != nil {

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -81,5 +82,32 @@ func (m *Machine) Begin(b *pb.BeginIncarnation, self string, now int64) error {
 	m.nameAuthors(before)
 	m.SetVoters([]string{self})
 	m.promoted(self)
+	return nil
+}
+
+// maxStarts bounds the list of incarnations, because each handshake carries it.
+const maxStarts = 100
+
+// Starts lists where the latest incarnations began, the oldest first. It is empty if the present one is not recorded.
+func (m *Machine) Starts() []*pb.IncarnationStart {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if n := len(m.starts); n == 0 || m.starts[n-1].GetIncarnation() != uint64(m.incarnation) {
+		return nil
+	}
+	return m.starts
+}
+
+// Branch is Begin, and records the start. It adds the parent and its files to start. founder is set for a backup.
+func (m *Machine) Branch(start *pb.IncarnationStart, founder *pb.Member, now int64) error {
+	earlier := m.Starts()
+	revision, files := m.FilesDigest()
+	start.Parent, start.Revision, start.Files = uint64(m.Incarnation()), uint64(revision), files[0]
+	if err := m.Begin(&pb.BeginIncarnation{Incarnation: start.GetIncarnation(), Founder: founder}, start.GetFounder(), now); err != nil {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.starts = append(slices.Clone(earlier[max(0, len(earlier)+1-maxStarts):]), start)
 	return nil
 }

@@ -98,7 +98,7 @@ func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 	r.revision, r.below = manifest.Revision(h.GetRevision()), manifest.Revision(h.GetHistoryBelow())
 	r.identity = h.GetCluster()
 	r.targets.epochs = h.GetTargetEpochs()
-	r.forgotten = h.GetForgotten()
+	r.forgotten, r.starts = h.GetForgotten(), h.GetStarts()
 	r.incarnation = max(cluster.Incarnation(h.GetIncarnation()), cluster.FirstIncarnation)
 	r.voters = slices.Compact(slices.Sorted(slices.Values(h.GetVoters())))
 	for _, id := range h.GetRemoved() {

@@ -84,7 +84,7 @@ func (f *Frozen) header() *pb.SnapshotHeader {
 		Format: f.format, AlsoTrusted: f.also, Revision: uint64(f.revision), Cluster: f.identity, Voters: f.voters,
 		HistoryBelow: uint64(f.below), Incarnation: uint64(f.incarnation), Removed: slices.Sorted(maps.Keys(f.removed)),
 		TargetEpochs: f.targets.epochs, Secrets: f.secrets, Forgotten: f.forgotten, Rules: f.rules, RuleChanges: f.ruleChanges,
-		Locks: f.locks,
+		Locks: f.locks, Starts: f.starts,
 	}
 }
 

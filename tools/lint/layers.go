@@ -78,7 +78,7 @@ var level = map[string]int{
 	"node/status":                   7,
 	"internal/policy/diagnosis":     8,
 	"internal/browse":               8,
-	"node/internal/lineage":         8,
+	"node/internal/lineage":         11,
 	"node/halt":                     8,
 	"node/offline":                  10,
 	"node/api":                      11,

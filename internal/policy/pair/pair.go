@@ -2,6 +2,7 @@ package pair
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -28,16 +29,6 @@ func Partners(members []cluster.Member, self cluster.NodeID) []cluster.Member {
 	return others
 }
 
-// Other returns the partner of self, if each of the two is the only partner of the other.
-func Other(members []cluster.Member, self cluster.NodeID) (cluster.Member, bool) {
-	mine := Partners(members, self)
-	if len(mine) != 1 {
-		return cluster.Member{}, false
-	}
-	theirs := Partners(members, mine[0].ID)
-	return mine[0], len(theirs) == 1 && theirs[0].ID == self
-}
-
 // Unwritable begins the entry of NodeState.Stuck by which a node reports a full or failing data disk.
 // Other versions send the same text.
 const Unwritable = "the data directory cannot be written"
@@ -52,10 +43,18 @@ func WithKey(ctx context.Context, key string) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, keyHeader, key)
 }
 
+// WithSharedKey is WithKey for a joiner that finds several members. Release 5d4a65de does not see that key,
+// because it would take over without asking the others.
+func WithSharedKey(ctx context.Context, key string) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, keyHeader+"-shared", key)
+}
+
 // CallerKey returns the key of an incoming call, or "".
 func CallerKey(ctx context.Context) string {
-	if keys := metadata.ValueFromIncomingContext(ctx, keyHeader); len(keys) == 1 {
-		return keys[0]
+	for _, header := range []string{keyHeader, keyHeader + "-shared"} {
+		if keys := metadata.ValueFromIncomingContext(ctx, header); len(keys) == 1 {
+			return keys[0]
+		}
 	}
 	return ""
 }
@@ -77,3 +76,6 @@ func Unknown(ctx context.Context, members []cluster.Member, seeds []string) stri
 	}
 	return ""
 }
+
+// ErrSuperseded is in the error of a connection to a node whose log has won against this node's.
+var ErrSuperseded = errors.New("another node has a newer log")

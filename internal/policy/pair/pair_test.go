@@ -11,22 +11,21 @@ import (
 func TestPartners(t *testing.T) {
 	for _, c := range []struct {
 		members, partners string
-		mutual            bool
 	}{
-		{"v", "", false},
-		{"vn", "1", true},
-		{"nv", "1", true},
-		{"vv", "1", true},
-		{"nvo", "1", true},
-		{"vno", "1", true},
-		{"vvd", "1", true},
-		{"ovn", "1", false},
-		{"nvn", "1", false},
-		{"nvd", "1", false},
-		{"nvw", "1", false},
-		{"vnn", "12", false},
-		{"nvv", "", false},
-		{"vvv", "", false},
+		{"v", ""},
+		{"vn", "1"},
+		{"nv", "1"},
+		{"vv", "1"},
+		{"nvo", "1"},
+		{"vno", "1"},
+		{"vvd", "1"},
+		{"ovn", "1"},
+		{"nvn", "1"},
+		{"nvd", "1"},
+		{"nvw", "1"},
+		{"vnn", "12"},
+		{"nvv", ""},
+		{"vvv", ""},
 	} {
 		var members []cluster.Member
 		for i, letter := range c.members {
@@ -45,8 +44,8 @@ func TestPartners(t *testing.T) {
 		for _, m := range Partners(members, "0") {
 			got += string(m.ID)
 		}
-		if _, mutual := Other(members, "0"); got != c.partners || mutual != c.mutual {
-			t.Errorf("%s: partners %q, mutual %t", c.members, got, mutual)
+		if got != c.partners {
+			t.Errorf("%s: partners %q", c.members, got)
 		}
 		if len(Partners(members, "removed")) > 0 {
 			t.Errorf("%s: a node that is no member has partners", c.members)

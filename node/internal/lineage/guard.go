@@ -1,236 +1,282 @@
 package lineage
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"hash/crc32"
-	"math"
+	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/platform"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/halt"
+	"github.com/gatesync/gatesync/node/members"
 	"github.com/gatesync/gatesync/node/peers"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/transport"
 )
 
-// SurveyDelay is how long a node listens for a member with a longer log before it recovers the cluster.
-// The cluster may also have grown while this node was offline.
-const SurveyDelay = 3 * time.Second
+const (
+	// surveyTime is how long a node waits for the other nodes' logs: before it leads alone, and before it takes over.
+	surveyTime = 3 * time.Second
+	// meetingTTL is how long a node counts as answering after a meeting.
+	meetingTTL = 3 * surveyTime
+	// decideInterval is how often a node decides.
+	decideInterval = 500 * time.Millisecond
+	// maxCalls bounds the addresses of one survey.
+	maxCalls = 24
+)
 
-// ledTTL is how long a note counts as evidence of a leader.
-const ledTTL = 10 * time.Second
-
-// RestoredError stops a node whose log went back. After Prepare the members accept it again.
-type RestoredError struct {
-	by        cluster.NodeID
-	note      note
-	forked    bool
-	onlyVoter bool
-}
-
-func (e *RestoredError) Error() string {
-	return fmt.Sprintf("this node's data directory was restored from an older state (says %s)", e.by)
-}
-
-// Prepare changes the data directory of the stopped node. It raises the counters last, so that the
-// members refuse the node again after a crash in between.
-func (e *RestoredError) Prepare(d datadir.Dir) (err error) {
-	lock, err := d.LockWhenFree()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
-	f, err := d.ReadNode()
-	if err != nil {
-		return err
-	}
-	floor, abandon := e.note.Mark, ""
-	if e.forked {
-		abandon = e.Error()
-	} else if e.onlyVoter {
-		floor = raftstore.Mark{} // it has lost no entry, and no other node can lead
-	}
-	if err := raftstore.MarkRestored(d.Raft(), e.note.ReachedTerm, floor, abandon); err != nil {
-		return err
-	}
-	f.Starts, f.AbandonedLast = max(f.Starts, e.note.Start), max(f.AbandonedLast, e.note.ReachedIndex)
-	return d.WriteNode(f)
-}
-
-// VoterRestoredError stops a node that has committed entries which the only voter has lost.
-type VoterRestoredError struct{ Voter cluster.NodeID }
-
-func (e *VoterRestoredError) Error() string {
-	return fmt.Sprintf("the only voter %s was restored from an older state, so the cluster continues with this node's log", e.Voter)
-}
-
-// Guard writes and judges the notes of one run. Set the exported fields before any call.
-type Guard struct {
-	Self      cluster.NodeID
-	Address   string
+// Node has the parts of a daemon that its Guard uses.
+type Node struct {
+	Settings  config.Config
+	File      datadir.NodeFile
+	AtStart   raftstore.Peeked
 	Instance  transport.Instance
+	Visit     bool // it runs for one command, so it never takes over
+	Host      platform.Host
+	Record    *datadir.Record
 	Log       *raftstore.Store
+	Server    *transport.Server
 	Instances *transport.Instances
+	Members   *members.Members
 	Book      *peers.Book
-	Member    func(cluster.NodeID) bool
-	Observes  func() bool
-	Visit     bool // the node runs for one command, so it only refuses
-
-	restored  atomic.Pointer[RestoredError]
-	recovered atomic.Pointer[transport.IncarnationError]
-	led       atomic.Pointer[time.Time] // when a node other than the only voter last said that it hears a leader
-	lostTo    sync.Map                  // the ids of the members whose entry this node lacks
-	lostBy    sync.Map                  // the ids of the members that lack this node's entry
+	Peers     *peers.Heartbeats
+	Outsiders *peers.OtherClusters
+	Life      *halt.IncarnationGuard
+	Self      func() cluster.Member
+	State     func(context.Context) *pb.NodeState
+	Has       func(manifest.Digest) bool
+	Complete  func() manifest.Revision // all content up to this revision is stored
+	Floor     func() manifest.Revision // the newest revision that a tree had at the start
+	Logger    *slog.Logger
 }
 
-func checksum(address string) uint32 { return crc32.ChecksumIEEE([]byte(address)) }
+// Guard keeps one run of a node to the invariant. Until Open, it refuses all connections and elections.
+type Guard struct {
+	node      Node
+	open      atomic.Bool
+	mayLead   atomic.Bool
+	called    atomic.Bool
+	restored  atomic.Pointer[restoredError]
+	ordered   atomic.Pointer[recoveryError] // by an operator
+	current   atomic.Pointer[step]
+	overrules atomic.Uint64 // see Overrules
 
-// onlyVoter returns the voter if the log has exactly one, and the other servers of Raft.
-func (g *Guard) onlyVoter() (voter cluster.NodeID, others []cluster.NodeID) {
-	servers, err := g.Log.Servers()
-	if err != nil {
-		return "", nil
+	mu         sync.Mutex
+	contacts   map[cluster.NodeID]contact
+	calling    map[string]bool // by address
+	alone      bool            // it was the only voter at its start
+	surveyed   bool
+	replaced   replacement
+	replacedAt time.Time
+}
+
+// contact is a meeting with its circumstances.
+type contact struct {
+	meeting
+	at     time.Time
+	nonce  string // of the other node's run
+	dialed string // the address at which this node has reached that run, or ""
+}
+
+// Open gives the guard its node.
+func (g *Guard) Open(n Node) {
+	g.node, g.contacts, g.calling = n, map[cluster.NodeID]contact{}, map[string]bool{}
+	all, voters := g.servers()
+	unaccompanied := len(all) == 1 && len(g.addresses(facts{self: &summary{Address: n.File.Address}})) == 0
+	g.update(func() { g.alone, g.surveyed = slices.Equal(voters, []cluster.NodeID{n.File.Node}), unaccompanied })
+	g.open.Store(true)
+}
+
+// MayLead reports whether the node knows of no better log. An only voter asks the others first.
+func (g *Guard) MayLead() bool { return g.mayLead.Load() && g.restored.Load() == nil }
+
+// Superseded returns why the node must not be ready, or "".
+func (g *Guard) Superseded() string {
+	if s := g.current.Load(); s != nil && s.because != nil && s.action != dispute {
+		return (&conflictError{*s.because}).Error()
 	}
-	for _, s := range servers {
-		switch {
-		case s.Role != cluster.Voter:
-			others = append(others, s.ID)
-		case voter != "":
-			return "", nil
-		default:
-			voter = s.ID
+	return ""
+}
+
+// update changes what the guard knows.
+func (g *Guard) update(change func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	change()
+	may := g.surveyed || !g.alone
+	for _, c := range g.contacts {
+		may = may && c.verdict != loses
+	}
+	g.mayLead.Store(may)
+}
+
+func (g *Guard) remember(c contact) {
+	c.at = time.Now()
+	for _, id := range c.ours.Voters {
+		address, _ := g.node.Book.Address(id) // it may be a seed that leads to any node
+		if address != "" && address == c.dialed && (c.theirs.Node == id || c.theirs.Address == address) {
+			c.place = id
 		}
 	}
-	return voter, others
-}
-
-// Tell returns the note for a member. An observer has none, because it cannot continue the cluster.
-func (g *Guard) Tell(peer cluster.NodeID) string {
-	if peer == g.Self || g.Observes() {
-		return ""
-	}
-	var n note
-	if k := g.Instances.Export()[peer]; k.Incarnation == g.Instance.Incarnation {
-		n.Start, n.ReachedTerm, n.ReachedIndex = k.Start, k.ReachedTerm, k.ReachedIndex
-	}
-	for _, m := range g.Book.Members() {
-		if m.ID == peer {
-			n.Address = checksum(m.Address)
+	g.update(func() {
+		if before := g.contacts[c.theirs.Node]; before.nonce == c.nonce {
+			c.place, c.dialed = cmp.Or(c.place, before.place), cmp.Or(c.dialed, before.dialed)
 		}
-	}
-	voter, _ := g.onlyVoter()
-	shared := uint64(math.MaxUint64)
-	if voter == g.Self { // this node may be the restored one, so the entries that it has committed alone prove nothing
-		shared = n.ReachedIndex
-	}
-	n.Mark, n.OnlyVoter = g.Log.Mark(shared), voter == peer && !g.Log.Rebuilding()
-	n.Lost, n.Led = g.AwaitsRecoveryBy(peer), g.Log.Quorum()
-	text, _ := json.Marshal(n) // it has only numbers
-	return string(text)
+		g.forgetAt(c.dialed)
+		g.contacts[c.theirs.Node] = c
+	})
 }
 
-// Hear judges the note of a member. An error ends the connection. refused is set if the member
-// takes this run for a copy or an older state.
-func (g *Guard) Hear(peer cluster.NodeID, text string, refused bool) error {
-	if e := g.restored.Load(); e != nil {
-		return e
-	}
-	var n note
-	if json.Unmarshal([]byte(text), &n) != nil || !g.Member(peer) { // an older version sends none
-		return nil
-	}
-	voter, _ := g.onlyVoter()
-	if now := time.Now(); n.Led && voter != "" && peer != voter {
-		g.led.Store(&now)
-	}
-	f := facts{
-		run: g.Instance, address: checksum(g.Address), onlyVoter: voter == g.Self, rebuilding: g.Log.Rebuilding(),
-		refused: refused && !g.Visit,
-	}
-	f.lacks = (f.onlyVoter || n.OnlyVoter) && g.Log.Lacks(n.Mark)
-	do := n.judge(f)
-	include(&g.lostTo, peer, do == awaitRecovery)
-	include(&g.lostBy, peer, n.Lost)
-	e := &RestoredError{by: peer, note: n, forked: do == rebuild, onlyVoter: f.onlyVoter}
-	switch {
-	case do == awaitRecovery || do == askAgain:
-		return e
-	case do != proceed:
-		g.restored.CompareAndSwap(nil, e)
-		return e
-	case n.Lost:
-		return &VoterRestoredError{Voter: peer}
-	}
-	return nil
+// forgetAt forgets the nodes at an address that another one has now. The caller holds the lock.
+func (g *Guard) forgetAt(address string) {
+	maps.DeleteFunc(g.contacts, func(_ cluster.NodeID, c contact) bool { return address != "" && c.address() == address })
 }
 
-func include(set *sync.Map, id cluster.NodeID, in bool) {
-	if in {
-		set.Store(id, nil)
-	} else {
-		set.Delete(id)
+// recent returns the contacts that still count, the newest incarnation first. A leader's word replaces older evidence.
+func (g *Guard) recent() (all []contact) {
+	led := g.node.Log.CaughtUp()
+	g.update(func() {
+		for id, c := range g.contacts {
+			c.silent = time.Since(c.at) > meetingTTL
+			if led && (c.silent || c.verdict == agreed || !c.ours.Confirmed) || c.silent && !c.binding() {
+				delete(g.contacts, id)
+			} else {
+				all = append(all, c)
+			}
+		}
+	})
+	slices.SortFunc(all, func(a, b contact) int {
+		return cmp.Or(cmp.Compare(b.theirs.Incarnation, a.theirs.Incarnation), cmp.Compare(a.theirs.Node, b.theirs.Node))
+	})
+	return all
+}
+
+func (g *Guard) facts() facts {
+	self := g.summarize()
+	f := facts{self: &self}
+	g.update(func() { f.surveyed = g.surveyed })
+	for _, c := range g.recent() {
+		f.meetings = append(f.meetings, &c.meeting)
 	}
+	return f
 }
 
-// AwaitsRecoveryBy reports whether this node has lost entries with which a member continues the cluster.
-func (g *Guard) AwaitsRecoveryBy(peer cluster.NodeID) bool {
-	_, lost := g.lostTo.Load(peer)
-	return lost
-}
-
-// LedElsewhere reports whether a third node has just said that it hears a leader.
-func (g *Guard) LedElsewhere() bool {
-	at := g.led.Load()
-	return at != nil && time.Since(*at) < ledTTL
-}
-
-// Recovered records that the awaited recovery has happened.
-func (g *Guard) Recovered(by *transport.IncarnationError) { g.recovered.Store(by) }
-
-// Run ends with ctx, a *RestoredError, a *VoterRestoredError, or the error that Recovered has taken.
-func (g *Guard) Run(ctx context.Context, heard *peers.Heartbeats) error {
-	intact := time.Now() // when this node last had no reason to recover
-	return periodic.UntilError(ctx, 500*time.Millisecond, func() error {
-		if e := g.recovered.Load(); e != nil {
+// Run ends with ctx, or with an error for which Stops reports true.
+func (g *Guard) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	defer cancel()
+	defer time.AfterFunc(surveyTime, func() { g.update(func() { g.surveyed = true }) }).Stop()
+	g.survey(ctx, &calls, g.facts())
+	var last action
+	since, round := time.Now(), 0
+	return periodic.UntilError(ctx, decideInterval, func() error {
+		if e := g.ordered.Load(); e != nil {
 			return e
 		}
 		if e := g.restored.Load(); e != nil {
-			g.Log.Silence()
+			g.node.Log.Silence()
 			return e
 		}
-		if g.Log.Quorum() { // a restored voter cannot lead this node, so a copy has called, or the voters have changed
-			g.lostBy.Clear()
+		f := g.facts()
+		g.noteOverruled(f)
+		if round++; round%f.roundsPerSurvey() == 0 {
+			g.survey(ctx, &calls, f)
 		}
-		voter, others := g.onlyVoter()
-		if _, lost := g.lostBy.Load(voter); !lost || g.Visit || !answersAsRestored(heard, voter) || g.outranked(heard, others) {
-			intact = time.Now()
-		} else if time.Since(intact) >= SurveyDelay {
-			return &VoterRestoredError{Voter: voter}
+		s := g.checked(decide(f))
+		if g.current.Store(&s); s.action != last {
+			last, since = s.action, time.Now()
 		}
-		return nil
+		return g.take(ctx, s, f, time.Since(since) >= surveyTime)
 	})
 }
 
-// answersAsRestored reports whether this node's own call to the voter has reached the restored log. A call
-// from that log proves less, because a copy can call while the link to its original is cut.
-func answersAsRestored(heard *peers.Heartbeats, voter cluster.NodeID) bool {
-	h, _ := heard.Last(voter)
-	return errors.As(h.Err, new(*VoterRestoredError))
+// roundsPerSurvey spares the survivor of a pair, which may have a thousand observers.
+func (f facts) roundsPerSurvey() int {
+	if f.self.Observer && len(f.goneVoters()) == 0 {
+		return int((meetingTTL - surveyTime) / decideInterval)
+	}
+	return 2
 }
 
-// outranked reports whether another living member should recover the cluster: the one with the longest log, then the lowest id.
-func (g *Guard) outranked(heard *peers.Heartbeats, others []cluster.NodeID) bool {
-	_, _, own := g.Log.Extent()
-	return slices.ContainsFunc(others, func(id cluster.NodeID) bool {
-		h, alive := heard.Last(id)
-		last := h.State.GetLogLast()
-		return id != g.Self && alive && (last > own || last == own && id < g.Self)
+// checked drops a takeover by a visit, and one from a voter whose heartbeats still arrive on an earlier connection.
+func (g *Guard) checked(s step) step {
+	if s.action == takeOver && (g.node.Visit || slices.ContainsFunc(s.gone, g.node.Peers.Alive)) {
+		return step{}
+	}
+	return s
+}
+
+// survey calls the other nodes while Raft alone may not find a leader. Each handshake leaves a contact.
+func (g *Guard) survey(ctx context.Context, calls *sync.WaitGroup, f facts) {
+	defer g.endCall("", f.self)
+	conflict := f.find(func(m *meeting) bool { return m.verdict != agreed && m.verdict != foreign }) != nil
+	if !conflict && (f.self.Leader != "" || len(f.self.Voters) > 2 || f.self.End == 0) {
+		return
+	}
+	addresses := g.addresses(f)
+	g.update(func() {
+		for _, address := range addresses {
+			if !g.calling[address] {
+				g.calling[address] = true
+				calls.Go(func() {
+					g.call(ctx, address)
+					g.endCall(address, f.self)
+				})
+			}
+		}
 	})
+}
+
+// endCall ends the survey after a start early, once all members of Raft have answered and no call is open.
+func (g *Guard) endCall(address string, self *summary) {
+	g.update(func() {
+		delete(g.calling, address)
+		unmet := func(id cluster.NodeID) bool { return id != self.Node && g.contacts[id].at.IsZero() }
+		g.surveyed = g.surveyed || len(g.calling) == 0 && !slices.ContainsFunc(self.Servers, unmet)
+	})
+}
+
+// addresses lists where other logs may be, the observers last. All nodes choose the same ones of many observers.
+func (g *Guard) addresses(f facts) (all []string) {
+	var first, last []string
+	known, withObservers := g.node.Book.Members(), !f.self.Observer || len(f.goneVoters()) > 0
+	slices.SortFunc(known, func(a, b cluster.Member) int { return cmp.Compare(a.ID, b.ID) })
+	for _, m := range known {
+		if address, _ := g.node.Book.Address(m.ID); m.Role != cluster.Follower {
+			first = append(first, address)
+		} else if withObservers {
+			last = append(last, address)
+		}
+	}
+	for _, m := range f.meetings {
+		if !m.ours.Lists || m.verdict != agreed {
+			first = append(first, m.theirs.Address)
+		}
+	}
+	for _, address := range slices.Concat(first, g.node.Settings.Seeds, last) {
+		if address != "" && address != f.self.Address && len(all) < maxCalls && !slices.Contains(all, address) {
+			all = append(all, address)
+		}
+	}
+	return all
+}
+
+func (g *Guard) call(ctx context.Context, address string) {
+	ctx, cancel := context.WithTimeout(ctx, surveyTime)
+	defer cancel()
+	if conn, _, err := g.node.Server.DialAddr(ctx, address); err == nil {
+		_ = conn.Close() // the handshake was the question
+	}
 }

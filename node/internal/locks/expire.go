@@ -25,11 +25,15 @@ type Log interface {
 }
 
 // Expire frees the locks of dead holders until ctx ends. Every node runs it, because a new or restarted leader would count from zero.
-func Expire(ctx context.Context, log Log) error {
+// Observers only count, because there may be a thousand.
+func Expire(ctx context.Context, log Log, observes func() bool) error {
 	var watch lease.Watch
 	return repeat(ctx, log, func() bool {
 		locks := log.Locks()
 		for _, req := range watch.Due(locks, time.Now()) {
+			if observes() {
+				break
+			}
 			attempt, cancel := context.WithTimeout(ctx, lease.RequestTimeout)
 			if _, err := log.Do(attempt, &pb.Command{Do: &pb.Command_PutLock{PutLock: req}}); err == nil {
 				_ = log.Barrier(attempt) // without it, the next check could repeat the request

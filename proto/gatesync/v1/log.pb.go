@@ -21,6 +21,55 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type IncarnationStart_Cause int32
+
+const (
+	IncarnationStart_TAKEOVER IncarnationStart_Cause = 0 // a member has replaced a lost voter by itself
+	IncarnationStart_RECOVER  IncarnationStart_Cause = 1
+	IncarnationStart_BACKUP   IncarnationStart_Cause = 2
+)
+
+// Enum value maps for IncarnationStart_Cause.
+var (
+	IncarnationStart_Cause_name = map[int32]string{
+		0: "TAKEOVER",
+		1: "RECOVER",
+		2: "BACKUP",
+	}
+	IncarnationStart_Cause_value = map[string]int32{
+		"TAKEOVER": 0,
+		"RECOVER":  1,
+		"BACKUP":   2,
+	}
+)
+
+func (x IncarnationStart_Cause) Enum() *IncarnationStart_Cause {
+	p := new(IncarnationStart_Cause)
+	*p = x
+	return p
+}
+
+func (x IncarnationStart_Cause) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (IncarnationStart_Cause) Descriptor() protoreflect.EnumDescriptor {
+	return file_gatesync_v1_log_proto_enumTypes[0].Descriptor()
+}
+
+func (IncarnationStart_Cause) Type() protoreflect.EnumType {
+	return &file_gatesync_v1_log_proto_enumTypes[0]
+}
+
+func (x IncarnationStart_Cause) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use IncarnationStart_Cause.Descriptor instead.
+func (IncarnationStart_Cause) EnumDescriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{20, 0}
+}
+
 type PutLock_Action int32
 
 const (
@@ -54,11 +103,11 @@ func (x PutLock_Action) String() string {
 }
 
 func (PutLock_Action) Descriptor() protoreflect.EnumDescriptor {
-	return file_gatesync_v1_log_proto_enumTypes[0].Descriptor()
+	return file_gatesync_v1_log_proto_enumTypes[1].Descriptor()
 }
 
 func (PutLock_Action) Type() protoreflect.EnumType {
-	return &file_gatesync_v1_log_proto_enumTypes[0]
+	return &file_gatesync_v1_log_proto_enumTypes[1]
 }
 
 func (x PutLock_Action) Number() protoreflect.EnumNumber {
@@ -67,7 +116,7 @@ func (x PutLock_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PutLock_Action.Descriptor instead.
 func (PutLock_Action) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{39, 0}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{40, 0}
 }
 
 // Command is one entry of the Raft log.
@@ -1760,6 +1809,7 @@ type SnapshotHeader struct {
 	Rules         *ClusterRules          `protobuf:"bytes,360,opt,name=rules,proto3" json:"rules,omitempty"`
 	RuleChanges   []*RuleChange          `protobuf:"bytes,361,rep,name=rule_changes,json=ruleChanges,proto3" json:"rule_changes,omitempty"` // the oldest first
 	Locks         []*Lock                `protobuf:"bytes,900,rep,name=locks,proto3" json:"locks,omitempty"`                                // by name
+	Starts        []*IncarnationStart    `protobuf:"bytes,1100,rep,name=starts,proto3" json:"starts,omitempty"`                             // the oldest first, without gaps; release 5d4a65de drops them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1892,6 +1942,123 @@ func (x *SnapshotHeader) GetLocks() []*Lock {
 	return nil
 }
 
+func (x *SnapshotHeader) GetStarts() []*IncarnationStart {
+	if x != nil {
+		return x.Starts
+	}
+	return nil
+}
+
+// IncarnationStart says where an incarnation has branched off.
+type IncarnationStart struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Incarnation uint64                 `protobuf:"varint,1,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Parent      uint64                 `protobuf:"varint,2,opt,name=parent,proto3" json:"parent,omitempty"`
+	Cause       IncarnationStart_Cause `protobuf:"varint,3,opt,name=cause,proto3,enum=gatesync.v1.IncarnationStart_Cause" json:"cause,omitempty"`
+	Founder     string                 `protobuf:"bytes,4,opt,name=founder,proto3" json:"founder,omitempty"`
+	Deposed     []string               `protobuf:"bytes,5,rep,name=deposed,proto3" json:"deposed,omitempty"` // the voters that a takeover has found to be lost
+	// The last entry of the parent, and the files after it.
+	Index         uint64 `protobuf:"varint,6,opt,name=index,proto3" json:"index,omitempty"`
+	Hash          uint64 `protobuf:"varint,7,opt,name=hash,proto3" json:"hash,omitempty"`
+	Revision      uint64 `protobuf:"varint,8,opt,name=revision,proto3" json:"revision,omitempty"`
+	Files         uint64 `protobuf:"varint,9,opt,name=files,proto3" json:"files,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IncarnationStart) Reset() {
+	*x = IncarnationStart{}
+	mi := &file_gatesync_v1_log_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IncarnationStart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IncarnationStart) ProtoMessage() {}
+
+func (x *IncarnationStart) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_log_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IncarnationStart.ProtoReflect.Descriptor instead.
+func (*IncarnationStart) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *IncarnationStart) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *IncarnationStart) GetParent() uint64 {
+	if x != nil {
+		return x.Parent
+	}
+	return 0
+}
+
+func (x *IncarnationStart) GetCause() IncarnationStart_Cause {
+	if x != nil {
+		return x.Cause
+	}
+	return IncarnationStart_TAKEOVER
+}
+
+func (x *IncarnationStart) GetFounder() string {
+	if x != nil {
+		return x.Founder
+	}
+	return ""
+}
+
+func (x *IncarnationStart) GetDeposed() []string {
+	if x != nil {
+		return x.Deposed
+	}
+	return nil
+}
+
+func (x *IncarnationStart) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *IncarnationStart) GetHash() uint64 {
+	if x != nil {
+		return x.Hash
+	}
+	return 0
+}
+
+func (x *IncarnationStart) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *IncarnationStart) GetFiles() uint64 {
+	if x != nil {
+		return x.Files
+	}
+	return 0
+}
+
 type SnapshotTree struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Tree          *PutTree               `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"`
@@ -1903,7 +2070,7 @@ type SnapshotTree struct {
 
 func (x *SnapshotTree) Reset() {
 	*x = SnapshotTree{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[20]
+	mi := &file_gatesync_v1_log_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1915,7 +2082,7 @@ func (x *SnapshotTree) String() string {
 func (*SnapshotTree) ProtoMessage() {}
 
 func (x *SnapshotTree) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[20]
+	mi := &file_gatesync_v1_log_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1928,7 +2095,7 @@ func (x *SnapshotTree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTree.ProtoReflect.Descriptor instead.
 func (*SnapshotTree) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SnapshotTree) GetTree() *PutTree {
@@ -1963,7 +2130,7 @@ type SnapshotNode struct {
 
 func (x *SnapshotNode) Reset() {
 	*x = SnapshotNode{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[21]
+	mi := &file_gatesync_v1_log_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1975,7 +2142,7 @@ func (x *SnapshotNode) String() string {
 func (*SnapshotNode) ProtoMessage() {}
 
 func (x *SnapshotNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[21]
+	mi := &file_gatesync_v1_log_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1988,7 +2155,7 @@ func (x *SnapshotNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotNode.ProtoReflect.Descriptor instead.
 func (*SnapshotNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SnapshotNode) GetTree() string {
@@ -2023,7 +2190,7 @@ type SnapshotToken struct {
 
 func (x *SnapshotToken) Reset() {
 	*x = SnapshotToken{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[22]
+	mi := &file_gatesync_v1_log_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2202,7 @@ func (x *SnapshotToken) String() string {
 func (*SnapshotToken) ProtoMessage() {}
 
 func (x *SnapshotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[22]
+	mi := &file_gatesync_v1_log_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2215,7 @@ func (x *SnapshotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotToken.ProtoReflect.Descriptor instead.
 func (*SnapshotToken) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SnapshotToken) GetToken() *PutToken {
@@ -2078,7 +2245,7 @@ type SnapshotSession struct {
 
 func (x *SnapshotSession) Reset() {
 	*x = SnapshotSession{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[23]
+	mi := &file_gatesync_v1_log_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2090,7 +2257,7 @@ func (x *SnapshotSession) String() string {
 func (*SnapshotSession) ProtoMessage() {}
 
 func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[23]
+	mi := &file_gatesync_v1_log_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2103,7 +2270,7 @@ func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotSession.ProtoReflect.Descriptor instead.
 func (*SnapshotSession) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SnapshotSession) GetNode() string {
@@ -2137,7 +2304,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[24]
+	mi := &file_gatesync_v1_log_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2149,7 +2316,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[24]
+	mi := &file_gatesync_v1_log_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2162,7 +2329,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -2191,7 +2358,7 @@ type BeginIncarnation struct {
 
 func (x *BeginIncarnation) Reset() {
 	*x = BeginIncarnation{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[25]
+	mi := &file_gatesync_v1_log_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2203,7 +2370,7 @@ func (x *BeginIncarnation) String() string {
 func (*BeginIncarnation) ProtoMessage() {}
 
 func (x *BeginIncarnation) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[25]
+	mi := &file_gatesync_v1_log_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2216,7 +2383,7 @@ func (x *BeginIncarnation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginIncarnation.ProtoReflect.Descriptor instead.
 func (*BeginIncarnation) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *BeginIncarnation) GetIncarnation() uint64 {
@@ -2245,7 +2412,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[26]
+	mi := &file_gatesync_v1_log_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2257,7 +2424,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[26]
+	mi := &file_gatesync_v1_log_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2270,7 +2437,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SetRole) GetId() string {
@@ -2313,7 +2480,7 @@ type PutSighting struct {
 
 func (x *PutSighting) Reset() {
 	*x = PutSighting{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[27]
+	mi := &file_gatesync_v1_log_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2325,7 +2492,7 @@ func (x *PutSighting) String() string {
 func (*PutSighting) ProtoMessage() {}
 
 func (x *PutSighting) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[27]
+	mi := &file_gatesync_v1_log_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2338,7 +2505,7 @@ func (x *PutSighting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSighting.ProtoReflect.Descriptor instead.
 func (*PutSighting) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PutSighting) GetNode() string {
@@ -2407,7 +2574,7 @@ type SeenNonce struct {
 
 func (x *SeenNonce) Reset() {
 	*x = SeenNonce{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[28]
+	mi := &file_gatesync_v1_log_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2419,7 +2586,7 @@ func (x *SeenNonce) String() string {
 func (*SeenNonce) ProtoMessage() {}
 
 func (x *SeenNonce) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[28]
+	mi := &file_gatesync_v1_log_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2432,7 +2599,7 @@ func (x *SeenNonce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenNonce.ProtoReflect.Descriptor instead.
 func (*SeenNonce) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SeenNonce) GetNode() string {
@@ -2463,7 +2630,7 @@ type PutSteward struct {
 
 func (x *PutSteward) Reset() {
 	*x = PutSteward{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[29]
+	mi := &file_gatesync_v1_log_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2475,7 +2642,7 @@ func (x *PutSteward) String() string {
 func (*PutSteward) ProtoMessage() {}
 
 func (x *PutSteward) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[29]
+	mi := &file_gatesync_v1_log_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2488,7 +2655,7 @@ func (x *PutSteward) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSteward.ProtoReflect.Descriptor instead.
 func (*PutSteward) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PutSteward) GetTree() string {
@@ -2533,7 +2700,7 @@ type SnapshotMount struct {
 
 func (x *SnapshotMount) Reset() {
 	*x = SnapshotMount{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[30]
+	mi := &file_gatesync_v1_log_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2545,7 +2712,7 @@ func (x *SnapshotMount) String() string {
 func (*SnapshotMount) ProtoMessage() {}
 
 func (x *SnapshotMount) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[30]
+	mi := &file_gatesync_v1_log_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2558,7 +2725,7 @@ func (x *SnapshotMount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotMount.ProtoReflect.Descriptor instead.
 func (*SnapshotMount) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SnapshotMount) GetTree() string {
@@ -2617,7 +2784,7 @@ type PutTarget struct {
 
 func (x *PutTarget) Reset() {
 	*x = PutTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[31]
+	mi := &file_gatesync_v1_log_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2629,7 +2796,7 @@ func (x *PutTarget) String() string {
 func (*PutTarget) ProtoMessage() {}
 
 func (x *PutTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[31]
+	mi := &file_gatesync_v1_log_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2642,7 +2809,7 @@ func (x *PutTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTarget.ProtoReflect.Descriptor instead.
 func (*PutTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PutTarget) GetName() string {
@@ -2731,7 +2898,7 @@ type RemoveTarget struct {
 
 func (x *RemoveTarget) Reset() {
 	*x = RemoveTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[32]
+	mi := &file_gatesync_v1_log_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2743,7 +2910,7 @@ func (x *RemoveTarget) String() string {
 func (*RemoveTarget) ProtoMessage() {}
 
 func (x *RemoveTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[32]
+	mi := &file_gatesync_v1_log_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2756,7 +2923,7 @@ func (x *RemoveTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTarget.ProtoReflect.Descriptor instead.
 func (*RemoveTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RemoveTarget) GetName() string {
@@ -2779,7 +2946,7 @@ type AssignTarget struct {
 
 func (x *AssignTarget) Reset() {
 	*x = AssignTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[33]
+	mi := &file_gatesync_v1_log_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2791,7 +2958,7 @@ func (x *AssignTarget) String() string {
 func (*AssignTarget) ProtoMessage() {}
 
 func (x *AssignTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[33]
+	mi := &file_gatesync_v1_log_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2804,7 +2971,7 @@ func (x *AssignTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignTarget.ProtoReflect.Descriptor instead.
 func (*AssignTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AssignTarget) GetName() string {
@@ -2840,7 +3007,7 @@ type SnapshotTarget struct {
 
 func (x *SnapshotTarget) Reset() {
 	*x = SnapshotTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[34]
+	mi := &file_gatesync_v1_log_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2852,7 +3019,7 @@ func (x *SnapshotTarget) String() string {
 func (*SnapshotTarget) ProtoMessage() {}
 
 func (x *SnapshotTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[34]
+	mi := &file_gatesync_v1_log_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2865,7 +3032,7 @@ func (x *SnapshotTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTarget.ProtoReflect.Descriptor instead.
 func (*SnapshotTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SnapshotTarget) GetTarget() *PutTarget {
@@ -2908,7 +3075,7 @@ type SteerRollout struct {
 
 func (x *SteerRollout) Reset() {
 	*x = SteerRollout{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[35]
+	mi := &file_gatesync_v1_log_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +3087,7 @@ func (x *SteerRollout) String() string {
 func (*SteerRollout) ProtoMessage() {}
 
 func (x *SteerRollout) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[35]
+	mi := &file_gatesync_v1_log_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +3100,7 @@ func (x *SteerRollout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerRollout.ProtoReflect.Descriptor instead.
 func (*SteerRollout) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SteerRollout) GetTree() string {
@@ -3018,7 +3185,7 @@ type SnapshotRollout struct {
 
 func (x *SnapshotRollout) Reset() {
 	*x = SnapshotRollout{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[36]
+	mi := &file_gatesync_v1_log_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3030,7 +3197,7 @@ func (x *SnapshotRollout) String() string {
 func (*SnapshotRollout) ProtoMessage() {}
 
 func (x *SnapshotRollout) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[36]
+	mi := &file_gatesync_v1_log_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3043,7 +3210,7 @@ func (x *SnapshotRollout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRollout.ProtoReflect.Descriptor instead.
 func (*SnapshotRollout) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SnapshotRollout) GetTree() string {
@@ -3126,7 +3293,7 @@ type ReleasedNode struct {
 
 func (x *ReleasedNode) Reset() {
 	*x = ReleasedNode{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[37]
+	mi := &file_gatesync_v1_log_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3138,7 +3305,7 @@ func (x *ReleasedNode) String() string {
 func (*ReleasedNode) ProtoMessage() {}
 
 func (x *ReleasedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[37]
+	mi := &file_gatesync_v1_log_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3151,7 +3318,7 @@ func (x *ReleasedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasedNode.ProtoReflect.Descriptor instead.
 func (*ReleasedNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ReleasedNode) GetNode() string {
@@ -3181,7 +3348,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[38]
+	mi := &file_gatesync_v1_log_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3193,7 +3360,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[38]
+	mi := &file_gatesync_v1_log_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3206,7 +3373,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{38}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Lock) GetName() string {
@@ -3249,7 +3416,7 @@ type PutLock struct {
 
 func (x *PutLock) Reset() {
 	*x = PutLock{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[39]
+	mi := &file_gatesync_v1_log_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3261,7 +3428,7 @@ func (x *PutLock) String() string {
 func (*PutLock) ProtoMessage() {}
 
 func (x *PutLock) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[39]
+	mi := &file_gatesync_v1_log_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3274,7 +3441,7 @@ func (x *PutLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLock.ProtoReflect.Descriptor instead.
 func (*PutLock) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{39}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PutLock) GetAction() PutLock_Action {
@@ -3412,7 +3579,7 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x05mount\x183 \x01(\v2\x1a.gatesync.v1.SnapshotMountH\x00R\x05mount\x125\n" +
 	"\x06target\x18P \x01(\v2\x1b.gatesync.v1.SnapshotTargetH\x00R\x06target\x128\n" +
 	"\arollout\x18x \x01(\v2\x1c.gatesync.v1.SnapshotRolloutH\x00R\arolloutB\x04\n" +
-	"\x02of\"\xd5\x04\n" +
+	"\x02of\"\x8d\x05\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x122\n" +
@@ -3427,7 +3594,23 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\tforgotten\x18\xd2\x01 \x03(\v2\x13.gatesync.v1.MemberR\tforgotten\x120\n" +
 	"\x05rules\x18\xe8\x02 \x01(\v2\x19.gatesync.v1.ClusterRulesR\x05rules\x12;\n" +
 	"\frule_changes\x18\xe9\x02 \x03(\v2\x17.gatesync.v1.RuleChangeR\vruleChanges\x12(\n" +
-	"\x05locks\x18\x84\a \x03(\v2\x11.gatesync.v1.LockR\x05locks\"w\n" +
+	"\x05locks\x18\x84\a \x03(\v2\x11.gatesync.v1.LockR\x05locks\x126\n" +
+	"\x06starts\x18\xcc\b \x03(\v2\x1d.gatesync.v1.IncarnationStartR\x06starts\"\xc7\x02\n" +
+	"\x10IncarnationStart\x12 \n" +
+	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x16\n" +
+	"\x06parent\x18\x02 \x01(\x04R\x06parent\x129\n" +
+	"\x05cause\x18\x03 \x01(\x0e2#.gatesync.v1.IncarnationStart.CauseR\x05cause\x12\x18\n" +
+	"\afounder\x18\x04 \x01(\tR\afounder\x12\x18\n" +
+	"\adeposed\x18\x05 \x03(\tR\adeposed\x12\x14\n" +
+	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04hash\x18\a \x01(\x04R\x04hash\x12\x1a\n" +
+	"\brevision\x18\b \x01(\x04R\brevision\x12\x14\n" +
+	"\x05files\x18\t \x01(\x04R\x05files\".\n" +
+	"\x05Cause\x12\f\n" +
+	"\bTAKEOVER\x10\x00\x12\v\n" +
+	"\aRECOVER\x10\x01\x12\n" +
+	"\n" +
+	"\x06BACKUP\x10\x02\"w\n" +
 	"\fSnapshotTree\x12(\n" +
 	"\x04tree\x18\x01 \x01(\v2\x14.gatesync.v1.PutTreeR\x04tree\x12\x16\n" +
 	"\x06epochs\x182 \x01(\x04R\x06epochs\x12%\n" +
@@ -3551,138 +3734,142 @@ func file_gatesync_v1_log_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_log_proto_rawDescData
 }
 
-var file_gatesync_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_gatesync_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_gatesync_v1_log_proto_goTypes = []any{
-	(PutLock_Action)(0),      // 0: gatesync.v1.PutLock.Action
-	(*Command)(nil),          // 1: gatesync.v1.Command
-	(*Noop)(nil),             // 2: gatesync.v1.Noop
-	(*InitCluster)(nil),      // 3: gatesync.v1.InitCluster
-	(*SetFormat)(nil),        // 4: gatesync.v1.SetFormat
-	(*Authority)(nil),        // 5: gatesync.v1.Authority
-	(*PutAuthority)(nil),     // 6: gatesync.v1.PutAuthority
-	(*UseAuthority)(nil),     // 7: gatesync.v1.UseAuthority
-	(*DropAuthority)(nil),    // 8: gatesync.v1.DropAuthority
-	(*PutMember)(nil),        // 9: gatesync.v1.PutMember
-	(*RemoveMember)(nil),     // 10: gatesync.v1.RemoveMember
-	(*ForgetMember)(nil),     // 11: gatesync.v1.ForgetMember
-	(*ReadmitMember)(nil),    // 12: gatesync.v1.ReadmitMember
-	(*PutToken)(nil),         // 13: gatesync.v1.PutToken
-	(*RevokeToken)(nil),      // 14: gatesync.v1.RevokeToken
-	(*UseToken)(nil),         // 15: gatesync.v1.UseToken
-	(*PutTree)(nil),          // 16: gatesync.v1.PutTree
-	(*TrimHistory)(nil),      // 17: gatesync.v1.TrimHistory
-	(*Outcome)(nil),          // 18: gatesync.v1.Outcome
-	(*SnapshotRecord)(nil),   // 19: gatesync.v1.SnapshotRecord
-	(*SnapshotHeader)(nil),   // 20: gatesync.v1.SnapshotHeader
-	(*SnapshotTree)(nil),     // 21: gatesync.v1.SnapshotTree
-	(*SnapshotNode)(nil),     // 22: gatesync.v1.SnapshotNode
-	(*SnapshotToken)(nil),    // 23: gatesync.v1.SnapshotToken
-	(*SnapshotSession)(nil),  // 24: gatesync.v1.SnapshotSession
-	(*SnapshotTrailer)(nil),  // 25: gatesync.v1.SnapshotTrailer
-	(*BeginIncarnation)(nil), // 26: gatesync.v1.BeginIncarnation
-	(*SetRole)(nil),          // 27: gatesync.v1.SetRole
-	(*PutSighting)(nil),      // 28: gatesync.v1.PutSighting
-	(*SeenNonce)(nil),        // 29: gatesync.v1.SeenNonce
-	(*PutSteward)(nil),       // 30: gatesync.v1.PutSteward
-	(*SnapshotMount)(nil),    // 31: gatesync.v1.SnapshotMount
-	(*PutTarget)(nil),        // 32: gatesync.v1.PutTarget
-	(*RemoveTarget)(nil),     // 33: gatesync.v1.RemoveTarget
-	(*AssignTarget)(nil),     // 34: gatesync.v1.AssignTarget
-	(*SnapshotTarget)(nil),   // 35: gatesync.v1.SnapshotTarget
-	(*SteerRollout)(nil),     // 36: gatesync.v1.SteerRollout
-	(*SnapshotRollout)(nil),  // 37: gatesync.v1.SnapshotRollout
-	(*ReleasedNode)(nil),     // 38: gatesync.v1.ReleasedNode
-	(*Lock)(nil),             // 39: gatesync.v1.Lock
-	(*PutLock)(nil),          // 40: gatesync.v1.PutLock
-	(*Changeset)(nil),        // 41: gatesync.v1.Changeset
-	(*PutSecret)(nil),        // 42: gatesync.v1.PutSecret
-	(*RevokeSecrets)(nil),    // 43: gatesync.v1.RevokeSecrets
-	(*PutRules)(nil),         // 44: gatesync.v1.PutRules
-	(*Member)(nil),           // 45: gatesync.v1.Member
-	(*Result)(nil),           // 46: gatesync.v1.Result
-	(*Commit)(nil),           // 47: gatesync.v1.Commit
-	(*StoredSecrets)(nil),    // 48: gatesync.v1.StoredSecrets
-	(*ClusterRules)(nil),     // 49: gatesync.v1.ClusterRules
-	(*RuleChange)(nil),       // 50: gatesync.v1.RuleChange
-	(*Node)(nil),             // 51: gatesync.v1.Node
-	(*Receipt)(nil),          // 52: gatesync.v1.Receipt
-	(*RolloutRules)(nil),     // 53: gatesync.v1.RolloutRules
+	(IncarnationStart_Cause)(0), // 0: gatesync.v1.IncarnationStart.Cause
+	(PutLock_Action)(0),         // 1: gatesync.v1.PutLock.Action
+	(*Command)(nil),             // 2: gatesync.v1.Command
+	(*Noop)(nil),                // 3: gatesync.v1.Noop
+	(*InitCluster)(nil),         // 4: gatesync.v1.InitCluster
+	(*SetFormat)(nil),           // 5: gatesync.v1.SetFormat
+	(*Authority)(nil),           // 6: gatesync.v1.Authority
+	(*PutAuthority)(nil),        // 7: gatesync.v1.PutAuthority
+	(*UseAuthority)(nil),        // 8: gatesync.v1.UseAuthority
+	(*DropAuthority)(nil),       // 9: gatesync.v1.DropAuthority
+	(*PutMember)(nil),           // 10: gatesync.v1.PutMember
+	(*RemoveMember)(nil),        // 11: gatesync.v1.RemoveMember
+	(*ForgetMember)(nil),        // 12: gatesync.v1.ForgetMember
+	(*ReadmitMember)(nil),       // 13: gatesync.v1.ReadmitMember
+	(*PutToken)(nil),            // 14: gatesync.v1.PutToken
+	(*RevokeToken)(nil),         // 15: gatesync.v1.RevokeToken
+	(*UseToken)(nil),            // 16: gatesync.v1.UseToken
+	(*PutTree)(nil),             // 17: gatesync.v1.PutTree
+	(*TrimHistory)(nil),         // 18: gatesync.v1.TrimHistory
+	(*Outcome)(nil),             // 19: gatesync.v1.Outcome
+	(*SnapshotRecord)(nil),      // 20: gatesync.v1.SnapshotRecord
+	(*SnapshotHeader)(nil),      // 21: gatesync.v1.SnapshotHeader
+	(*IncarnationStart)(nil),    // 22: gatesync.v1.IncarnationStart
+	(*SnapshotTree)(nil),        // 23: gatesync.v1.SnapshotTree
+	(*SnapshotNode)(nil),        // 24: gatesync.v1.SnapshotNode
+	(*SnapshotToken)(nil),       // 25: gatesync.v1.SnapshotToken
+	(*SnapshotSession)(nil),     // 26: gatesync.v1.SnapshotSession
+	(*SnapshotTrailer)(nil),     // 27: gatesync.v1.SnapshotTrailer
+	(*BeginIncarnation)(nil),    // 28: gatesync.v1.BeginIncarnation
+	(*SetRole)(nil),             // 29: gatesync.v1.SetRole
+	(*PutSighting)(nil),         // 30: gatesync.v1.PutSighting
+	(*SeenNonce)(nil),           // 31: gatesync.v1.SeenNonce
+	(*PutSteward)(nil),          // 32: gatesync.v1.PutSteward
+	(*SnapshotMount)(nil),       // 33: gatesync.v1.SnapshotMount
+	(*PutTarget)(nil),           // 34: gatesync.v1.PutTarget
+	(*RemoveTarget)(nil),        // 35: gatesync.v1.RemoveTarget
+	(*AssignTarget)(nil),        // 36: gatesync.v1.AssignTarget
+	(*SnapshotTarget)(nil),      // 37: gatesync.v1.SnapshotTarget
+	(*SteerRollout)(nil),        // 38: gatesync.v1.SteerRollout
+	(*SnapshotRollout)(nil),     // 39: gatesync.v1.SnapshotRollout
+	(*ReleasedNode)(nil),        // 40: gatesync.v1.ReleasedNode
+	(*Lock)(nil),                // 41: gatesync.v1.Lock
+	(*PutLock)(nil),             // 42: gatesync.v1.PutLock
+	(*Changeset)(nil),           // 43: gatesync.v1.Changeset
+	(*PutSecret)(nil),           // 44: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),       // 45: gatesync.v1.RevokeSecrets
+	(*PutRules)(nil),            // 46: gatesync.v1.PutRules
+	(*Member)(nil),              // 47: gatesync.v1.Member
+	(*Result)(nil),              // 48: gatesync.v1.Result
+	(*Commit)(nil),              // 49: gatesync.v1.Commit
+	(*StoredSecrets)(nil),       // 50: gatesync.v1.StoredSecrets
+	(*ClusterRules)(nil),        // 51: gatesync.v1.ClusterRules
+	(*RuleChange)(nil),          // 52: gatesync.v1.RuleChange
+	(*Node)(nil),                // 53: gatesync.v1.Node
+	(*Receipt)(nil),             // 54: gatesync.v1.Receipt
+	(*RolloutRules)(nil),        // 55: gatesync.v1.RolloutRules
 }
 var file_gatesync_v1_log_proto_depIdxs = []int32{
-	41, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
-	9,  // 1: gatesync.v1.Command.put_member:type_name -> gatesync.v1.PutMember
-	10, // 2: gatesync.v1.Command.remove_member:type_name -> gatesync.v1.RemoveMember
-	13, // 3: gatesync.v1.Command.put_token:type_name -> gatesync.v1.PutToken
-	15, // 4: gatesync.v1.Command.use_token:type_name -> gatesync.v1.UseToken
-	16, // 5: gatesync.v1.Command.put_tree:type_name -> gatesync.v1.PutTree
-	3,  // 6: gatesync.v1.Command.init_cluster:type_name -> gatesync.v1.InitCluster
-	17, // 7: gatesync.v1.Command.trim_history:type_name -> gatesync.v1.TrimHistory
-	2,  // 8: gatesync.v1.Command.noop:type_name -> gatesync.v1.Noop
-	27, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
-	14, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
-	42, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
-	43, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
-	4,  // 13: gatesync.v1.Command.set_format:type_name -> gatesync.v1.SetFormat
-	6,  // 14: gatesync.v1.Command.put_authority:type_name -> gatesync.v1.PutAuthority
-	7,  // 15: gatesync.v1.Command.use_authority:type_name -> gatesync.v1.UseAuthority
-	8,  // 16: gatesync.v1.Command.drop_authority:type_name -> gatesync.v1.DropAuthority
-	26, // 17: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
-	28, // 18: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
-	30, // 19: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
-	32, // 20: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
-	33, // 21: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
-	34, // 22: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
-	36, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
-	11, // 24: gatesync.v1.Command.forget_member:type_name -> gatesync.v1.ForgetMember
-	12, // 25: gatesync.v1.Command.readmit_member:type_name -> gatesync.v1.ReadmitMember
-	44, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
-	40, // 27: gatesync.v1.Command.put_lock:type_name -> gatesync.v1.PutLock
-	5,  // 28: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
-	45, // 29: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
-	45, // 30: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
-	45, // 31: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
-	46, // 32: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
-	39, // 33: gatesync.v1.Outcome.lock:type_name -> gatesync.v1.Lock
-	20, // 34: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
-	21, // 35: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
-	22, // 36: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
-	47, // 37: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
-	45, // 38: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
-	23, // 39: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
-	24, // 40: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
-	25, // 41: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
-	41, // 42: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
-	28, // 43: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
-	31, // 44: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
-	35, // 45: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
-	37, // 46: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
-	3,  // 47: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
-	48, // 48: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
-	5,  // 49: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
-	45, // 50: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
-	49, // 51: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
-	50, // 52: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
-	39, // 53: gatesync.v1.SnapshotHeader.locks:type_name -> gatesync.v1.Lock
-	16, // 54: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
-	51, // 55: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
-	13, // 56: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
-	18, // 57: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
-	45, // 58: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
-	29, // 59: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
-	29, // 60: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
-	32, // 61: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
-	52, // 62: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
-	53, // 63: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
-	38, // 64: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
-	0,  // 65: gatesync.v1.PutLock.action:type_name -> gatesync.v1.PutLock.Action
-	39, // 66: gatesync.v1.PutLock.lock:type_name -> gatesync.v1.Lock
-	39, // 67: gatesync.v1.PutLock.expired:type_name -> gatesync.v1.Lock
-	68, // [68:68] is the sub-list for method output_type
-	68, // [68:68] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	43, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
+	10, // 1: gatesync.v1.Command.put_member:type_name -> gatesync.v1.PutMember
+	11, // 2: gatesync.v1.Command.remove_member:type_name -> gatesync.v1.RemoveMember
+	14, // 3: gatesync.v1.Command.put_token:type_name -> gatesync.v1.PutToken
+	16, // 4: gatesync.v1.Command.use_token:type_name -> gatesync.v1.UseToken
+	17, // 5: gatesync.v1.Command.put_tree:type_name -> gatesync.v1.PutTree
+	4,  // 6: gatesync.v1.Command.init_cluster:type_name -> gatesync.v1.InitCluster
+	18, // 7: gatesync.v1.Command.trim_history:type_name -> gatesync.v1.TrimHistory
+	3,  // 8: gatesync.v1.Command.noop:type_name -> gatesync.v1.Noop
+	29, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
+	15, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
+	44, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
+	45, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
+	5,  // 13: gatesync.v1.Command.set_format:type_name -> gatesync.v1.SetFormat
+	7,  // 14: gatesync.v1.Command.put_authority:type_name -> gatesync.v1.PutAuthority
+	8,  // 15: gatesync.v1.Command.use_authority:type_name -> gatesync.v1.UseAuthority
+	9,  // 16: gatesync.v1.Command.drop_authority:type_name -> gatesync.v1.DropAuthority
+	28, // 17: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
+	30, // 18: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
+	32, // 19: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
+	34, // 20: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
+	35, // 21: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
+	36, // 22: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
+	38, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
+	12, // 24: gatesync.v1.Command.forget_member:type_name -> gatesync.v1.ForgetMember
+	13, // 25: gatesync.v1.Command.readmit_member:type_name -> gatesync.v1.ReadmitMember
+	46, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
+	42, // 27: gatesync.v1.Command.put_lock:type_name -> gatesync.v1.PutLock
+	6,  // 28: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
+	47, // 29: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
+	47, // 30: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
+	47, // 31: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
+	48, // 32: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
+	41, // 33: gatesync.v1.Outcome.lock:type_name -> gatesync.v1.Lock
+	21, // 34: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
+	23, // 35: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
+	24, // 36: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
+	49, // 37: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
+	47, // 38: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
+	25, // 39: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
+	26, // 40: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
+	27, // 41: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
+	43, // 42: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
+	30, // 43: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
+	33, // 44: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
+	37, // 45: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
+	39, // 46: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
+	4,  // 47: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
+	50, // 48: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
+	6,  // 49: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
+	47, // 50: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
+	51, // 51: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
+	52, // 52: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
+	41, // 53: gatesync.v1.SnapshotHeader.locks:type_name -> gatesync.v1.Lock
+	22, // 54: gatesync.v1.SnapshotHeader.starts:type_name -> gatesync.v1.IncarnationStart
+	0,  // 55: gatesync.v1.IncarnationStart.cause:type_name -> gatesync.v1.IncarnationStart.Cause
+	17, // 56: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
+	53, // 57: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
+	14, // 58: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
+	19, // 59: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
+	47, // 60: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
+	31, // 61: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
+	31, // 62: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
+	34, // 63: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
+	54, // 64: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
+	55, // 65: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
+	40, // 66: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
+	1,  // 67: gatesync.v1.PutLock.action:type_name -> gatesync.v1.PutLock.Action
+	41, // 68: gatesync.v1.PutLock.lock:type_name -> gatesync.v1.Lock
+	41, // 69: gatesync.v1.PutLock.expired:type_name -> gatesync.v1.Lock
+	70, // [70:70] is the sub-list for method output_type
+	70, // [70:70] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_log_proto_init() }
@@ -3743,8 +3930,8 @@ func file_gatesync_v1_log_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_log_proto_rawDesc), len(file_gatesync_v1_log_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   40,
+			NumEnums:      2,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

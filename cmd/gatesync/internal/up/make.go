@@ -162,12 +162,14 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 	o.Token = token
 	switch canJoin := token != "" || !o.Secret.IsZero(); {
 	case canJoin && len(members) > 0:
-		if len(members) == 1 { // with more, a member that believes in a pair has an outdated log
+		if len(members) == 1 {
 			ctx = pair.WithKey(ctx, m.founder.addressKey)
-			for _, s := range seats {
-				if s.err != nil && !s.self && !s.grouped { // the addresses of a group change
-					ctx = pair.WithAbsent(ctx, s.address)
-				}
+		} else {
+			ctx = pair.WithSharedKey(ctx, m.founder.addressKey)
+		}
+		for _, s := range seats {
+			if s.err != nil && !s.self && !s.grouped { // the addresses of a group change
+				ctx = pair.WithAbsent(ctx, s.address)
 			}
 		}
 		made, retry, err := joinAny(ctx, m.settings(seats), o, members)
