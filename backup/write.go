@@ -66,7 +66,7 @@ func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *mach
 		TimeNs: by.GetTimeNs(), Node: by.GetNode(), Version: by.GetVersion(), Rules: by.GetRules(),
 	}
 	w := writer{records.NewWriter(out, 1<<18)}
-	w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Header{Header: h}})
+	_ = w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Header{Header: h}}) // Finish returns the error
 	snapshot := bufio.NewWriterSize(writeFunc(func(b []byte) error {
 		return w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Snapshot{Snapshot: bytes.Clone(b)}})
 	}), chunkSize)
@@ -98,7 +98,7 @@ func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *mach
 	}
 	n, digest := w.Sum()
 	t.Records, t.Digest = n, digest[:]
-	w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Trailer{Trailer: t}})
+	_ = w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Trailer{Trailer: t}}) // Finish returns the error
 	_, err = w.Finish()
 	return summary(h, t), err
 }

@@ -62,7 +62,8 @@ func (s Succession) Begin(cfg config.Config) (_ Recovered, err error) {
 		return Recovered{}, err
 	}
 	defer func() { err = errors.Join(err, blobs.Close()) }()
-	if r.file.Store != blobs.ID() && (r.file.Store != "" || s.Complete == 0 && len(s.Applied) == 0) { // a new store says nothing about the trees
+	// A new store says nothing about the trees.
+	if r.file.Store != blobs.ID() && (r.file.Store != "" || s.Complete == 0 && len(s.Applied) == 0) {
 		return r.begin(s, nil)
 	}
 	return r.begin(s, blobs.Has)
