@@ -87,7 +87,10 @@ func (s *Store) diverge(shared uint64, format string, args ...any) error {
 func (s *Store) admit(command any) error {
 	switch c := command.(type) {
 	case *raft.AppendEntriesRequest:
-		return s.keepsApplied(c)
+		if err := s.keepsApplied(c); err != nil {
+			return err
+		}
+		s.followSnapshot(c)
 	case *raft.RequestVoteRequest:
 		return s.mayVoteFor(position{Term: c.LastLogTerm, Index: c.LastLogIndex})
 	case *raft.RequestPreVoteRequest:
