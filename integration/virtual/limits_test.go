@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
-	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -26,6 +25,7 @@ const (
 	limitRejoin      limit = "Changes that only they have are saved as copies on them"
 	limitJoiner      limit = "Files there that differ from the cluster's are replaced"
 	limitOldTree     limit = "A file system that was rolled back to a snapshot is not detected, and its old files count as edits"
+	limitOtherRoot   limit = "Another directory at the daemon's start is held, even if it is a copy"
 	limitUnseen      limit = "a newer file that you delete before the daemon has seen it comes back"
 	limitAuthorStops limit = "It is taken back after 30 seconds, or after 10 if the node is silent"
 	limitRefuses     limit = "The gateway keeps its files and its traffic"
@@ -55,7 +55,9 @@ func (o *oracle) keepOnly(l limit, survivors ...*vcluster.Node) {
 // lostDisk notes that a node has lost its log, or the end of it.
 func (o *oracle) lostDisk(n *vcluster.Node, how fact) {
 	defer o.lock()()
-	o.note(n, how)
+	if o.note(n, how); how == rebuilt {
+		o.removed[n] = time.Now()
+	}
 	o.of(n).files, o.of(n).edits, o.of(n).joins = nil, nil, how == rebuilt
 	if o.facts[pair] && n.Role == vcluster.Member {
 		o.keepOnly(limitPairDisk, slices.DeleteFunc(o.c.Gateways(), func(g *vcluster.Node) bool { return g == n || g.Role != n.Role })...)
@@ -66,19 +68,24 @@ func (o *oracle) lostDisk(n *vcluster.Node, how fact) {
 func (o *oracle) uninstalled(n *vcluster.Node) {
 	defer o.lock()()
 	o.note(n, reinstalled)
+	o.removed[n] = time.Now()
 	o.of(n).files, o.of(n).edits, o.of(n).joins = nil, nil, true
 }
 
 // restored notes the restore of a snapshot. before has the files that the trees had.
-func (o *oracle) restored(n *vcluster.Node, part vcluster.Part, taken vhost.Image, before vcluster.Files) {
+func (o *oracle) restored(n *vcluster.Node, part vcluster.Part, taken snapshot, before vcluster.Files) {
 	if part != vcluster.TreesOnly {
 		o.lostDisk(n, restoredLog)
 	}
 	defer o.lock()()
-	for path := range taken { // the marker of a new node gets another inode, so its tree looks like a copy
+	for path := range taken.image { // the marker of a new node gets another inode, so its tree looks like a copy
 		if filepath.Base(path) == manifest.MarkerDir {
 			o.of(n).joins = true
 		}
+	}
+	if o.excuse(limitOtherRoot, !o.removed[n].Before(taken.at)) { // an image cannot bring an inode back
+		o.note(n, otherRoots)
+		o.of(n).joins = true
 	}
 	switch part {
 	case vcluster.DataOnly:

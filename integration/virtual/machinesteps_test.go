@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 )
 
 func machineVerbs() map[string]verb {
@@ -125,8 +126,13 @@ type snapshotName struct {
 	name string
 }
 
+type snapshot struct {
+	image vhost.Image
+	at    time.Time
+}
+
 func (s *session) snapshot(args []string) error {
-	s.snapshots[snapshotName{s.node, args[0]}] = s.node.Snapshot()
+	s.snapshots[snapshotName{s.node, args[0]}] = snapshot{s.node.Snapshot(), time.Now()}
 	return nil
 }
 
@@ -141,7 +147,7 @@ func (s *session) restore(args []string) error {
 	}
 	s.powerOff(s.node)
 	before := s.node.Files()
-	s.node.Restore(taken, part)
+	s.node.Restore(taken.image, part)
 	s.oracle.restored(s.node, part, taken, before)
 	return nil
 }

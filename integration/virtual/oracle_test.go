@@ -49,6 +49,7 @@ const (
 	restoredLog   fact = "log restored"
 	restoredAlone fact = "data directory restored alone"
 	restoredTrees fact = "trees restored"
+	otherRoots    fact = "snapshot of directories that were removed since"
 	recovery      fact = "recovered"
 	grown         fact = "grown"
 	approval      fact = "approve used"
@@ -93,7 +94,8 @@ type oracle struct {
 	ledger     ledger
 	machines   map[*vcluster.Node]*machine
 	facts      map[fact]bool
-	anyReady   time.Time // when a gateway was last ready
+	removed    map[*vcluster.Node]time.Time // when the directories of its trees were last removed
+	anyReady   time.Time                    // when a gateway was last ready
 	violations []violation
 	counts     map[string]int // of judgements, and of the limits that have excused something
 	stopped    bool
@@ -111,7 +113,10 @@ type machine struct {
 }
 
 func newOracle(c *vcluster.Cluster) *oracle {
-	return &oracle{c: c, ledger: ledger{}, machines: map[*vcluster.Node]*machine{}, facts: map[fact]bool{}, counts: map[string]int{}}
+	return &oracle{
+		c: c, ledger: ledger{}, machines: map[*vcluster.Node]*machine{}, facts: map[fact]bool{}, counts: map[string]int{},
+		removed: map[*vcluster.Node]time.Time{},
+	}
 }
 
 func (o *oracle) lock() (unlock func()) {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
-	"github.com/gatesync/gatesync/internal/testbed/vhost"
 )
 
 // line is one line of a script: "[NODE:] STEP [; STEP]... [&]".
@@ -100,7 +99,7 @@ type play struct {
 	job       string // the path of the program for `gatesync lock`
 	deployJob string
 	aliases   sync.Map // of names and nodes
-	snapshots map[snapshotName]vhost.Image
+	snapshots map[snapshotName]snapshot
 	queues    map[*vcluster.Node]chan struct{} // closed when the node's last background line has ended
 	users     sync.WaitGroup
 }
@@ -132,7 +131,7 @@ func runScript(t *testing.T, script string) (o outcome) {
 	}
 	vcluster.Run(t, func(_ *testing.T, c *vcluster.Cluster) {
 		p := &play{
-			Cluster: c, oracle: newOracle(c), snapshots: map[snapshotName]vhost.Image{},
+			Cluster: c, oracle: newOracle(c), snapshots: map[snapshotName]snapshot{},
 			queues: map[*vcluster.Node]chan struct{}{},
 		}
 		p.job, p.deployJob = c.Install("job", p.runJob), c.Install("deploy-job", p.runJob)

@@ -146,7 +146,7 @@ func (p *play) finishWork() {
 func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
 	defer o.lock()()
 	m, files, approve := o.of(n), n.Files(), false
-	restore := m.had(time.Time{}, restoredTrees)
+	restore := m.had(time.Time{}, restoredTrees, otherRoots)
 	for _, w := range o.ledger.where(func(w *write) bool { return w.node == n && !w.published && files[w.file] == w.content }) {
 		key := strings.TrimSuffix(w.file, ".crt") + ".key"
 		switch {

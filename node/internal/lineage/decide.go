@@ -92,10 +92,10 @@ func (f facts) yieldsTo(m *meeting) bool {
 	return goesOn && (m.ours.Confirmed || !mayLearnMore)
 }
 
-// keepsEdits reports whether this node has only missed a takeover, which has all revisions that its trees may have.
+// keepsEdits reports whether this node is only behind the winner, which has all revisions that its trees may have.
 func (m *meeting) keepsEdits(trees manifest.Revision) bool {
 	ours, theirs := &m.ours, &m.theirs
-	return compare(ours, theirs) == extension && trees <= ours.Last.Revision && ours.onlyVoter() != ours.Node && !recovered(theirs, ours)
+	return compare(ours, theirs) == extension && trees <= ours.Last.Revision && !recovered(theirs, ours)
 }
 
 // missedGrowth reports whether a gateway that this node does not know serves newer files. A member's heartbeats would say so.

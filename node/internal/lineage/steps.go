@@ -24,7 +24,7 @@ func (g *Guard) take(ctx context.Context, s step, f facts, lasting bool) error {
 	case s.action == follow:
 		n.Log.Silence()
 		yield := n.Record.Yield
-		if m.keepsEdits(max(n.Log.Revision(), n.Floor())) {
+		if g.keepsEdits(m) {
 			yield = n.Record.Follow
 		}
 		if err := yield(m.theirs.Incarnation); err != nil {
@@ -33,7 +33,7 @@ func (g *Guard) take(ctx context.Context, s step, f facts, lasting bool) error {
 		return &halt.YieldError{To: m.theirs.Incarnation, Addr: cmp.Or(m.theirs.Address, string(m.theirs.Node))}
 	case s.action == rebuild:
 		n.Log.Silence()
-		return &restoredError{meeting: *m}
+		return &restoredError{meeting: *m, behind: g.keepsEdits(m) && g.summarize().End == m.ours.Last.Index}
 	case s.action == dispute && lasting:
 		n.Life.Doubt(m.theirs.Node, &conflictError{*m})
 		n.Outsiders.Met(m.theirs.Node, m.theirs.Address, m.theirs.Incarnation)
@@ -51,6 +51,10 @@ func (g *Guard) take(ctx context.Context, s step, f facts, lasting bool) error {
 		return &recoveryError{why: "the voter " + strings.Join(names, ", ") + " was replaced or restored from an older state", next: next}
 	}
 	return nil
+}
+
+func (g *Guard) keepsEdits(m *meeting) bool {
+	return m.keepsEdits(max(g.node.Log.Revision(), g.node.Floor()))
 }
 
 // succession collects what the next incarnation needs from the other nodes.
@@ -118,8 +122,11 @@ type recoveryError struct {
 
 func (e *recoveryError) Error() string { return "this node recovers the cluster, because " + e.why }
 
-// restoredError stops a node whose log went back. It keeps the log if the meeting has agreed.
-type restoredError struct{ meeting }
+// restoredError stops a node whose log went back. It keeps the log if the meeting has agreed, or if it is only behind.
+type restoredError struct {
+	meeting
+	behind bool
+}
 
 func (e *restoredError) Unwrap() error { return pair.ErrSuperseded }
 
@@ -140,9 +147,9 @@ func (e *restoredError) prepare(d datadir.Dir) (err error) {
 		return err
 	}
 	run, floor, abandon := e.theirs.Run, e.theirs.Last, ""
-	if e.verdict == loses {
+	if e.verdict == loses && !e.behind {
 		abandon = e.Error()
-	} else if e.ours.onlyVoter() == e.ours.Node {
+	} else if e.verdict != loses && e.ours.onlyVoter() == e.ours.Node {
 		floor = raftstore.Mark{} // it has lost no entry, and no other node can lead
 	}
 	if err := raftstore.MarkRestored(d.Raft(), run.Term, floor, abandon); err != nil {
