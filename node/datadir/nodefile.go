@@ -32,7 +32,7 @@ type NodeFile struct {
 	// the first one. YieldTo is another one in which the node rejoins at its next start.
 	Incarnation cluster.Incarnation `json:"incarnation,omitempty"`
 	YieldTo     cluster.Incarnation `json:"yield_to,omitempty"`
-	// KeepTrees is set if the records of the trees stay valid in YieldTo.
+	// KeepTrees is set if the records of the trees stay valid when the next start replaces the log.
 	KeepTrees bool `json:"keep_trees,omitempty"`
 	// Overruled is a pair's takeover that this node has left for the former incarnation, and never follows again.
 	Overruled cluster.Incarnation `json:"overruled,omitempty"`

@@ -58,6 +58,10 @@ func (d Dir) forgetAgreement(f *NodeFile, why string) error {
 		return err
 	}
 	f.Rebuilding, f.AbandonedLast, f.Adopt = why, max(f.AbandonedLast, last), false
+	if f.KeepTrees {
+		f.KeepTrees = false
+		return d.WriteNode(*f)
+	}
 	for i := range f.Trees {
 		t := &f.Trees[i]
 		if t.New && !t.Returned {

@@ -33,7 +33,7 @@ func (g *Guard) take(ctx context.Context, s step, f facts, lasting bool) error {
 		return &halt.YieldError{To: m.theirs.Incarnation, Addr: cmp.Or(m.theirs.Address, string(m.theirs.Node))}
 	case s.action == rebuild:
 		n.Log.Silence()
-		return &restoredError{meeting: *m, behind: g.keepsEdits(m) && g.summarize().End == m.ours.Last.Index}
+		return &restoredError{meeting: *m, keepsEdits: g.keepsEdits(m)}
 	case s.action == dispute && lasting:
 		n.Life.Doubt(m.theirs.Node, &conflictError{*m})
 		n.Outsiders.Met(m.theirs.Node, m.theirs.Address, m.theirs.Incarnation)
@@ -122,10 +122,10 @@ type recoveryError struct {
 
 func (e *recoveryError) Error() string { return "this node recovers the cluster, because " + e.why }
 
-// restoredError stops a node whose log went back. It keeps the log if the meeting has agreed, or if it is only behind.
+// restoredError stops a node whose log went back. It keeps the log if the meeting has agreed.
 type restoredError struct {
 	meeting
-	behind bool
+	keepsEdits bool
 }
 
 func (e *restoredError) Unwrap() error { return pair.ErrSuperseded }
@@ -147,9 +147,9 @@ func (e *restoredError) prepare(d datadir.Dir) (err error) {
 		return err
 	}
 	run, floor, abandon := e.theirs.Run, e.theirs.Last, ""
-	if e.verdict == loses && !e.behind {
-		abandon = e.Error()
-	} else if e.verdict != loses && e.ours.onlyVoter() == e.ours.Node {
+	if e.verdict == loses { // a log in which it is the only voter would raise its term, and disturb the leader
+		abandon, f.KeepTrees = e.Error(), e.keepsEdits
+	} else if e.ours.onlyVoter() == e.ours.Node {
 		floor = raftstore.Mark{} // it has lost no entry, and no other node can lead
 	}
 	if err := raftstore.MarkRestored(d.Raft(), run.Term, floor, abandon); err != nil {
