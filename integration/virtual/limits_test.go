@@ -124,8 +124,18 @@ func (o *oracle) apart(n *vcluster.Node, since time.Time) bool {
 
 func (o *oracle) excusesLag(n *vcluster.Node) bool {
 	return o.excuse(limitPairApart, o.facts[pair] && o.apart(n, time.Now())) || o.excusesFork(n, time.Now()) ||
-		o.excuse(limitLastResort, o.c.Kind() != vcluster.WSO2 && o.of(n).had(time.Now().Add(-time.Second), noDirectory)) ||
+		o.excuse(limitLastResort, o.c.Kind() != vcluster.WSO2 && o.isLastResort(n)) ||
 		o.excuse(limitRefuses, o.facts[restoredTrees] && o.namesCertificate()) // an old tree may lack a certificate
+}
+
+// isLastResort reports whether a node lacks its directory, or waits for the end of an installation while no other gateway is sound.
+func (o *oracle) isLastResort(n *vcluster.Node) bool {
+	const installTime = 6 * time.Second
+	sound := func(g *vcluster.Node) bool {
+		return g != n && !o.of(g).readySince.IsZero() && g.Gateway.Serves().Containing(vcluster.Harmful) == ""
+	}
+	return o.of(n).had(time.Now().Add(-time.Second), noDirectory) ||
+		o.of(n).had(time.Now().Add(-installTime), noDirectory) && !slices.ContainsFunc(o.c.Gateways(), sound)
 }
 
 func (o *oracle) namesCertificate() bool {
