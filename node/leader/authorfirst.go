@@ -32,6 +32,7 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 			g = gateways[i]
 		}
 		if !t.decides(r, g, gateways) {
+			trying = trying || t.mayHaveRecovered(g, now)
 			continue
 		}
 		trying = true
@@ -68,6 +69,11 @@ func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool 
 		return g.hooked
 	}
 	return g.canTry() && (!t.seen[g.ID].drained || g.Failed == "")
+}
+
+// mayHaveRecovered reports whether an earlier failure may be over without the leader knowing, as just after a take-back.
+func (t *trial) mayHaveRecovered(g Gateway, now time.Time) bool {
+	return g.failedBefore && !g.stopped && g.Failed == "" && now.Sub(t.seen[g.ID].begun) < failureGracePeriod
 }
 
 // canTry reports whether the health of a gateway will say something about a change.
