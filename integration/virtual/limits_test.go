@@ -56,6 +56,7 @@ func (o *oracle) keepOnly(l limit, survivors ...*vcluster.Node) {
 func (o *oracle) lostDisk(n *vcluster.Node, how fact) {
 	defer o.lock()()
 	if o.note(n, how); how == rebuilt {
+		delete(o.of(n).suffered, reinstalled) // that installation went with the disk
 		o.removed[n] = time.Now()
 	}
 	o.of(n).files, o.of(n).edits, o.of(n).joins = nil, nil, how == rebuilt

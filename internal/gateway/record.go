@@ -20,6 +20,8 @@ type Record struct {
 	// HeldPaths counts the paths that were held or busy when the tree was last at rest. The gateway may
 	// have read them, so the hooks run again when there are fewer.
 	HeldPaths int `json:"held_paths,omitempty"`
+	// Filled is when a new installation has last got the files, which a resync may do before the daemon starts.
+	Filled time.Time `json:"filled,omitzero"`
 
 	Placed  Files `json:"placed"`
 	Loaded  Files `json:"loaded"`

@@ -124,7 +124,7 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 	if disk.Uncommitted != 0 {
 		t.uncommittedUpTo = r.Placed.Generation
 	}
-	t.disk, r.Checksum, r.Commands = disk, disk.Checksum, commands
+	t.disk, r.Checksum, r.Commands, r.Filled = disk, disk.Checksum, commands, cmp.Or(disk.Filled, r.Filled)
 	for _, files := range []*Files{&r.Loaded, &r.Healthy, &r.Placed} {
 		if files.Generation == r.Placed.Generation {
 			files.Revision = disk.Revision

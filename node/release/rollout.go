@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/deploy"
@@ -106,13 +107,15 @@ type Health struct {
 	// Failure says how the present failure began. Broken is set if it makes the node unready.
 	Failure gateway.Failure
 	Broken  bool
+	// Filled is when a new installation has last got the files, also in an earlier run.
+	Filled time.Time
 }
 
 // Health never waits.
 func (g *Gate) Health() (h Health) {
 	if g.hooks != nil {
 		r, _ := g.hooks.state()
-		h.Failure = r.Failure
+		h.Failure, h.Filled = r.Failure, r.Filled
 		g.hooks.with(func(t *gateway.Tracker) { h.Broken = t.Broken() })
 		if h.Busy = g.due(r) > 0 || g.blamesMain(r); !h.Busy {
 			h.Failed = failure(r)

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -126,13 +127,14 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 		rt := ready.Tree{Name: name, Lost: is.RootLost, Missing: is.Missing, Failing: len(is.Failing), Stays: a.tree.Release.Stays() != ""}
 		rt.Starting, rt.ImportHeldOn = is.Starting, r.importHolder(name)
 		rt.Applied, rt.LacksContent = is.Applied, a.tree.Release.LacksContent()
-		if h := a.tree.Release.Health(); h.Broken {
+		h := a.tree.Release.Health()
+		if h.Broken {
 			rt.BrokenSince = h.Failure.Since
 		}
 		if s, _ := r.standby(name); s.Stalled && rt.Lost == "" { // an idle tree notices it later than the probe
 			rt.Lost = s.Why
 		}
-		rt.Filling = is.Filling || now.Before(is.Filled.Add(a.tree.Config.Hooks.HealthAfter.Std()))
+		rt.Filling = is.Filling || now.Sub(cmp.Or(is.Filled, h.Filled)).Abs() < a.tree.Config.Hooks.HealthAfter.Std()
 		if replaced, _ := a.tree.Syncer.Worktree().Root().Installing(); rt.Lost != "" && !replaced { // a new gateway is no last resort
 			rt.LostEntries = 1
 			if view, known := r.Log.View(name); known {

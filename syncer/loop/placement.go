@@ -3,6 +3,7 @@ package loop
 import (
 	"encoding/binary"
 	"slices"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -27,6 +28,8 @@ type Placement struct {
 	Overwrites uint64
 	// Installs increases in this run whenever a new installation of the gateway becomes the root.
 	Installs int
+	// Filled is Status.Filled.
+	Filled time.Time
 	// Changing is true while edits are on their way to the log, or commits to the disk.
 	Changing bool
 	// Uncommitted identifies the edits that the gateway loads before their commit (ErrAlone, repair.Untried), and is 0 if
@@ -60,7 +63,7 @@ func (l *Loop) Placement() Placement {
 		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()),
 		HeldPaths: len(l.notes.byPath) + t.stuck - t.delayed - l.looks.temporary.stuck(l.works), Overwrites: l.overwrites,
 	}
-	p.Installs = l.installed.count
+	p.Installs, p.Filled = l.installed.count, l.installed.filledAt
 	p.Temporary, p.TemporaryLate = t.delayed > 0, t.delayed > 0 && l.looks.temporary.late
 	p.Uncommitted, p.OnlyUncommitted = l.sumUncommitted()
 	p.Refused, p.Uncommitted = notes.refused, p.Uncommitted+notes.untried
