@@ -73,7 +73,7 @@ func (a *app) settleHealth(ctx context.Context, logger *slog.Logger) error {
 			return false, nil
 		}
 		for _, t := range s.Trees {
-			if first, ok := hooks[t.Name]; ok && t.Unsent == 0 && t.Release != nil && t.Release.Loaded > 0 && t.Release.Loaded >= t.Release.Placed {
+			if first, ok := hooks[t.Name]; ok && runsOnlyCommitted(t) {
 				if err := a.replaceHealth(ctx, t.Name, first, logger); err != nil {
 					return false, err
 				}
@@ -85,6 +85,11 @@ func (a *app) settleHealth(ctx context.Context, logger *slog.Logger) error {
 		}
 		return len(hooks) == 0, nil
 	})
+}
+
+// runsOnlyCommitted reports whether the gateway has loaded the placed files, and no local edit waits for its trial.
+func runsOnlyCommitted(t status.TreeStatus) bool {
+	return t.Unsent+t.Pending+len(t.CheckRefuses) == 0 && t.Release != nil && t.Release.Loaded > 0 && t.Release.Loaded >= t.Release.Placed
 }
 
 // triesChange reports whether a gateway of this node has files that a rollout has not passed yet.
