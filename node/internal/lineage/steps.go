@@ -42,7 +42,9 @@ func (g *Guard) take(ctx context.Context, s step, f facts, lasting bool) error {
 		next.Takeover = f.self.takeoverAbove(next.Above)
 		next.Applied = map[string]manifest.Revision{}
 		for _, t := range n.State(ctx).GetTrees() {
-			next.Applied[t.GetName()] = manifest.Revision(t.GetApplied())
+			if t.GetApplied() > 0 {
+				next.Applied[t.GetName()] = manifest.Revision(t.GetApplied())
+			}
 		}
 		var names []string
 		for _, id := range s.gone {
