@@ -19,8 +19,8 @@ func (m *Machine) TakeBackLost(complete func(tree string) manifest.Revision, has
 		back, first := withoutLost(commits, name, has)
 		var changes []manifest.Change
 		for p, e := range back {
-			if !t.nodes.Entry(p).Satisfies(e) {
-				changes = append(changes, manifest.Change{Path: p, Expect: revisionOf(t, p), New: e})
+			if is, _ := t.nodes.Get(p); !is.Entry.Satisfies(e) {
+				changes = append(changes, manifest.Change{Path: p, Expect: is.Revision, New: e})
 			}
 		}
 		inOrder(changes)
@@ -37,13 +37,6 @@ func (m *Machine) TakeBackLost(complete func(tree string) manifest.Revision, has
 		m.commit(commit, w.committed)
 		m.rollOut(t, commit, nil)
 	}
-}
-
-func revisionOf(t *tree, p manifest.Path) manifest.Revision {
-	if _, n := t.nodes.Shared(p); n != nil {
-		return n.Revision
-	}
-	return 0
 }
 
 func entryOf(n *manifest.Node) manifest.Entry {

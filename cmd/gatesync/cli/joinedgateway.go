@@ -13,11 +13,9 @@ import (
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
-	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -159,12 +157,7 @@ func firstLoadEnded(t status.TreeStatus, provisional bool) bool {
 func (a *app) pollStatus(ctx context.Context, step func(status.Status) (done bool, err error)) error {
 	pause := backoff.Backoff{First: firstLoadInterval, Max: maxFirstLoadInterval}
 	for {
-		var s status.Status
-		err := a.withLocal(ctx, func(c pb.LocalClient) (err error) {
-			s, err = client.Status(ctx, c)
-			return err
-		})
-		if err == nil {
+		if s, err := a.daemonStatus(ctx); err == nil {
 			if done, err := step(s); done || err != nil {
 				return err
 			}
