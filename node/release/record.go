@@ -134,3 +134,9 @@ func (g *Gate) Placed() {
 		g.hooks.wake.Send()
 	}
 }
+
+// Recheck checks a refused revision again.
+func (g *Gate) Recheck(ctx context.Context) error {
+	g.again.Send()
+	return ctx.Err()
+}
