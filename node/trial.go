@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/command/checkup"
-	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -106,7 +105,7 @@ func (n *servers) isEmpty(tree string) bool {
 // tryCheck runs the check on the newest revision. The check may refuse a tree that has yet to get its files.
 func tryCheck(ctx context.Context, gate *release.Gate, st loop.Status, empty bool) error {
 	for _, p := range st.Noted[loop.GuardCheck] {
-		if reason := repair.ParseReason(st.Notes[p].Why); reason.Import {
+		if reason := st.Notes[p].Reason(); reason.Import {
 			return fmt.Errorf("its files are not replicated, because the check refuses them: %s", reason.Text)
 		}
 	}

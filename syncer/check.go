@@ -63,6 +63,9 @@ func (s *Syncer) passing(ctx context.Context, e loop.Propose, judge Check) (pass
 		passed := pass // the loop may read it after ctx has ended
 		held, err := ask(ctx, s, func(l *loop.Loop) map[manifest.Path]loop.Note { return l.ToWithhold(passed, rest.Has) })
 		if len(held) == 0 {
+			if len(refused) > 0 {
+				s.inbox.post(loop.Passed{Batch: e.Batch, Changes: pass})
+			}
 			return pass, "", err
 		}
 		s.inbox.post(loop.Withheld{Batch: e.Batch, Notes: held})
@@ -80,6 +83,9 @@ func (s *Syncer) ignoredChanged(p manifest.Path) {
 		s.inbox.post(loop.IgnoredChanged{})
 	}
 }
+
+// RecheckRefused makes the next check of the refused and untried edits due now. It neither scans nor blocks.
+func (s *Syncer) RecheckRefused() { s.inbox.post(loop.CheckAgain{}) }
 
 // LoopStatus returns Status.Loop, without touching the disk.
 func (s *Syncer) LoopStatus(ctx context.Context) (loop.Status, error) {

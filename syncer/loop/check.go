@@ -127,9 +127,34 @@ func (l *Loop) holdProposal(w *work, n Note) {
 	l.ready.add(w.path)
 }
 
+// Passed says that the check has passed some changes, which are proposed next.
+type Passed struct {
+	Batch   uint64
+	Changes []manifest.Change
+}
+
+// CheckAgain makes the next check of the refused edits due now.
+type CheckAgain struct{}
+
+func (Passed) event()     {}
+func (CheckAgain) event() {}
+
+// passed ends the refusal of some edits. Their commit may wait for a rollout, and the rollout for a reload.
+func (l *Loop) passed(ev Passed) {
+	for _, c := range ev.Changes {
+		if n := l.notes.at(c.Path); n.isRechecked() && n.Entry.Same(c.New) {
+			l.notes.passed.add(c.Path)
+			l.notes.touch(c.Path)
+		}
+	}
+}
+
 // checkAnswered takes the answer to a batch, before its paths do.
 func (l *Loop) checkAnswered(ev Proposed, paths []manifest.Path) {
 	r := &l.refusals
+	if ev.Unchecked != "" {
+		l.notes.passed, l.notes.sum = pathSet{}, nil
+	}
 	switch {
 	case ev.Batch != r.batch:
 		// Two batches that were checked at the same time may pass together.

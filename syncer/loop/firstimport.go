@@ -3,7 +3,6 @@ package loop
 import (
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -30,7 +29,7 @@ type firstImport struct {
 func newFirstImport(cfg Config, st State) firstImport {
 	im := firstImport{open: cfg.WholeImport && st.importing(cfg.Adopt)}
 	for p, n := range st.Notes {
-		if repair.ParseReason(n.Why).Import {
+		if n.Reason().Import {
 			if im.paths == nil {
 				im.paths = pathSet{}
 			}

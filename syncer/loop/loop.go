@@ -209,6 +209,10 @@ func (l *Loop) take(ev Event) {
 		l.reviewKept()
 	case Withheld:
 		l.withheld(ev)
+	case Passed:
+		l.passed(ev)
+	case CheckAgain:
+		l.refusals.changed()
 	case Proposed:
 		l.proposed(ev)
 	case Fetched:

@@ -13,6 +13,7 @@ type noteMap struct {
 	paths      pathQueue
 	covers     pathSet  // paths where something hides what is committed below (cover.go)
 	unreadDirs pathSet  // directories whose content is unknown (unread.go)
+	passed     pathSet  // the check has passed these refused edits, and they are on their way to the log
 	unknown    int      // notes about paths that the cluster has never seen
 	sum        *noteSum // nil: it may have changed
 }
@@ -20,6 +21,7 @@ type noteMap struct {
 // newNoteMap takes over the saved notes, which may be nil.
 func newNoteMap(saved map[manifest.Path]Note) *noteMap {
 	m := &noteMap{byPath: saved, paths: newPathQueue(manifest.Order{}), covers: pathSet{}, unreadDirs: pathSet{}}
+	m.passed = pathSet{}
 	if saved == nil {
 		m.byPath = map[manifest.Path]Note{}
 	}
@@ -64,6 +66,7 @@ func (m *noteMap) drop(p manifest.Path) {
 	delete(m.byPath, p)
 	m.paths.drop(p)
 	m.unreadDirs.drop(p)
+	m.passed.drop(p)
 	if n.Guard.holdsUnknown() {
 		m.unknown--
 	}

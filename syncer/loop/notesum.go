@@ -3,7 +3,6 @@ package loop
 import (
 	"maps"
 
-	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -50,7 +49,7 @@ func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *no
 		if a, _ := anc.Get(p); !c.Entry.Same(a.Entry) && !c.Entry.Same(n.Entry) && n.Guard != GuardVersion {
 			s.unplaced = max(s.unplaced, c.Revision)
 		}
-		s.addChecked(p, n)
+		s.addChecked(p, n, m.passed.has(p))
 		if n.Guard.IsEdit() {
 			if s.editedAll++; s.editedAll <= maxTroubles {
 				s.edited = append(s.edited, Trouble{p, n.Why})
@@ -68,12 +67,12 @@ func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *no
 }
 
 // addChecked counts a note if the check has caused it.
-func (s *noteSum) addChecked(p manifest.Path, n Note) {
+func (s *noteSum) addChecked(p manifest.Path, n Note, passed bool) {
 	switch {
 	case n.Guard != GuardCheck:
-	case repair.ParseReason(n.Why).IsUntried():
+	case n.Reason().IsUntried():
 		s.untried += checksum(p, n.Entry)
-	case s.refused == "":
+	case s.refused == "" && !passed:
 		s.refused = p
 	}
 }

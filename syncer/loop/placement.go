@@ -7,7 +7,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -67,7 +66,7 @@ func (l *Loop) Placement() Placement {
 	p.Temporary, p.TemporaryLate = t.delayed > 0, t.delayed > 0 && l.looks.temporary.late
 	p.Uncommitted, p.OnlyUncommitted = l.sumUncommitted()
 	p.Refused, p.Uncommitted = notes.refused, p.Uncommitted+notes.untried
-	p.AwaitsPair = repair.ParseReason(notes.notes[p.Refused].Why).IsHalf()
+	p.AwaitsPair = notes.notes[p.Refused].Reason().IsHalf()
 	for _, paths := range []pathQueue{t.failing, t.inUse} {
 		for path := range paths.all() {
 			w := l.works.byPath[path]

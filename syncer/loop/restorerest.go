@@ -11,8 +11,11 @@ import (
 // the restored ones, so their notes get a mark. A marked change stays held until an operator decides
 // about it, or until its path is written again.
 
-// leftByRestore reports whether the note has that mark.
-func (n Note) leftByRestore() bool { return repair.ParseReason(n.Why).Left }
+// Reason decodes Why.
+func (n Note) Reason() repair.Reason { return repair.ParseReason(n.Why) }
+
+// leftByRestore reports whether the note has the mark of a restore.
+func (n Note) leftByRestore() bool { return n.Reason().Left }
 
 // isRechecked reports whether the note is about a refused edit that is proposed once the check passes.
 func (n Note) isRechecked() bool { return n.Guard == GuardCheck && !n.leftByRestore() }
@@ -34,7 +37,7 @@ func (l *Loop) holdRest() {
 		n := l.notes.at(p)
 		// A directory with held deletions follows them.
 		deletion := n.holdsDeletion() && l.rulings[p] == 0 && !l.notes.hasHeldDeletion(p, l.view.Manifest)
-		if reason := repair.ParseReason(n.Why); !reason.Left && (deletion || n.Guard == GuardCheck) {
+		if reason := n.Reason(); !reason.Left && (deletion || n.Guard == GuardCheck) {
 			reason.Left = true
 			n.Why = reason.String()
 			l.note(p, n)
@@ -56,7 +59,7 @@ func (l *Loop) restoredElsewhere(p manifest.Path, n Note) bool {
 // refusalReason returns the reason for the note of a refused proposal. It keeps the marks of the earlier note.
 func (l *Loop) refusalReason(w *work, output string) string {
 	n := l.notes.at(w.path)
-	was := repair.ParseReason(n.Why)
+	was := n.Reason()
 	return repair.Reason{
 		Left:   was.Left && n.Entry.Same(*w.proposal.entry) && l.rulings[w.path] != Approve,
 		Import: (was.Import || l.firstImport.has(w.path)) && l.view.Manifest.Entry(w.path).Absent(),

@@ -52,13 +52,15 @@ func (l *Loop) ToWithhold(changes []manifest.Change, isLeft func(manifest.Change
 				guard = GuardMassDelete
 			}
 		case replaced:
-			reason.Text = repair.ParseReason(l.notes.at(to).Why).Text
+			of := l.notes.at(to).Reason()
+			reason = repair.Reason{Cause: of.Cause, Text: of.Text}
 		default:
 			continue
 		}
 		held[c.Path] = Note{Guard: guard, Why: reason.String()}
+		reason.Left = false
 		for dir := c.Path.Dir(); dir != ""; dir = dir.Dir() {
-			above[dir] = Note{Guard: guard, Why: reason.Text}
+			above[dir] = Note{Guard: guard, Why: reason.String()}
 		}
 	}
 	for _, c := range changes {

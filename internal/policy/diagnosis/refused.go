@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/repair"
@@ -27,7 +26,7 @@ func heldEdits(edits []status.TroubleStatus) (out []Finding) {
 		out = append(out, refusedEdits(refused))
 	}
 	if n := len(untried); n > 0 {
-		why := strings.TrimPrefix(repair.ParseReason(untried[0].Why).Text, repair.Untried)
+		why := repair.ParseReason(untried[0].Why).Text
 		out = append(out, Finding{
 			Code: EditsUntried, Severity: Problem, Command: "gatesync diff --held",
 			Title:  fmt.Sprintf("%s %s on this node until its gateway is healthy", text.Plural(n, "local edit"), text.Verb(n, "stays", "stay")),
@@ -38,7 +37,7 @@ func heldEdits(edits []status.TroubleStatus) (out []Finding) {
 	if len(halves) > 0 {
 		out = append(out, Finding{
 			Code: EditsUntried, Severity: Warning, Command: showHeld, Title: "a key or a certificate " + repair.AwaitsPair,
-			Detail: strings.TrimPrefix(repair.ParseReason(halves[0].Why).Text, repair.AwaitsPair+": ") + ".",
+			Detail: repair.ParseReason(halves[0].Why).Text + ".",
 			Advice: "Write the other file, and both go on together. `gatesync restore` puts the cluster's file back instead.",
 		})
 	}

@@ -21,8 +21,21 @@ const Untried = "waits for this gateway: "
 // AwaitsPair is a part of each text about a key or a certificate that waits for the other one. It is stored and sent, too.
 const AwaitsPair = "waits for the other file of its pair"
 
+// Cause says what a held path waits for.
+type Cause uint8
+
+// The causes.
+const (
+	ByGuard  Cause = iota // the guard of the note says it all; for the check, that is a refusal
+	NotTried              // the check has passed the edit, and its gateway cannot try it now
+	HalfPair              // a key or a certificate waits for the other one
+)
+
+var causePrefixes = [...]string{NotTried: Untried, HalfPair: AwaitsPair + ": "}
+
 // Reason says why a path is held. It is stored and sent as text, which older versions show as it is.
 type Reason struct {
+	Cause  Cause
 	Left   bool   // a restore has left the change, so only an operator releases it
 	Import bool   // the path belongs to the tree's first import
 	Part   bool   // with Import: it is too large for one revision, so other parts may be committed
@@ -36,11 +49,16 @@ func ParseReason(why string) (r Reason) {
 	if r.Import {
 		r.Text, r.Part = strings.CutPrefix(r.Text, partPrefix)
 	}
+	for cause, prefix := range causePrefixes {
+		if text, found := strings.CutPrefix(r.Text, prefix); found && r.Cause == ByGuard {
+			r.Cause, r.Text = Cause(cause), text
+		}
+	}
 	return r
 }
 
 func (r Reason) String() string {
-	why := r.Text
+	why := causePrefixes[r.Cause] + r.Text
 	if r.Import && r.Part {
 		why = partPrefix + why
 	}
@@ -54,10 +72,10 @@ func (r Reason) String() string {
 }
 
 // IsUntried reports whether the edit only waits for its gateway, which may therefore load it.
-func (r Reason) IsUntried() bool { return !r.Left && strings.HasPrefix(r.Text, Untried) }
+func (r Reason) IsUntried() bool { return !r.Left && r.Cause == NotTried }
 
 // IsHalf reports whether the edit waits for a key or a certificate. The check has not seen it.
-func (r Reason) IsHalf() bool { return !r.Left && strings.HasPrefix(r.Text, AwaitsPair) }
+func (r Reason) IsHalf() bool { return !r.Left && r.Cause == HalfPair }
 
 // Label says in short what holds a path: its guard, unless it is half of a pair.
 func Label(guard, why string) string {

@@ -828,6 +828,8 @@ type TreeState struct {
 	// The version of the product that contains the tree, or "none". It is empty until the tree has been
 	// compared with the cluster's, and in older versions.
 	ProductVersion string `protobuf:"bytes,190,opt,name=product_version,json=productVersion,proto3" json:"product_version,omitempty"`
+	HeldHalves     uint64 `protobuf:"varint,210,opt,name=held_halves,json=heldHalves,proto3" json:"held_halves,omitempty"`    // the held edits that wait for the other file of a key pair
+	HeldUntried    uint64 `protobuf:"varint,211,opt,name=held_untried,json=heldUntried,proto3" json:"held_untried,omitempty"` // the held edits that wait until this node's gateway can try them
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -979,6 +981,20 @@ func (x *TreeState) GetProductVersion() string {
 		return x.ProductVersion
 	}
 	return ""
+}
+
+func (x *TreeState) GetHeldHalves() uint64 {
+	if x != nil {
+		return x.HeldHalves
+	}
+	return 0
+}
+
+func (x *TreeState) GetHeldUntried() uint64 {
+	if x != nil {
+		return x.HeldUntried
+	}
+	return 0
 }
 
 type HeldDeletionsRequest struct {
@@ -3743,7 +3759,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x10items_per_second\x18\b \x01(\x01R\x0eitemsPerSecond\x12(\n" +
 	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\x12!\n" +
 	"\fseconds_left\x18\n" +
-	" \x01(\x01R\vsecondsLeft\"\xbd\x04\n" +
+	" \x01(\x01R\vsecondsLeft\"\x83\x05\n" +
 	"\tTreeState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x12\n" +
@@ -3762,7 +3778,10 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\tdeletions\x18\xa0\x01 \x01(\fR\tdeletions\x12 \n" +
 	"\vheld_import\x18\xaa\x01 \x01(\x04R\n" +
 	"heldImport\x12(\n" +
-	"\x0fproduct_version\x18\xbe\x01 \x01(\tR\x0eproductVersion\"B\n" +
+	"\x0fproduct_version\x18\xbe\x01 \x01(\tR\x0eproductVersion\x12 \n" +
+	"\vheld_halves\x18\xd2\x01 \x01(\x04R\n" +
+	"heldHalves\x12\"\n" +
+	"\fheld_untried\x18\xd3\x01 \x01(\x04R\vheldUntried\"B\n" +
 	"\x14HeldDeletionsRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"+\n" +
