@@ -163,10 +163,21 @@ type Commit struct {
 	// TakesBack is set at the end of a rollout that has failed or was aborted. All revisions of
 	// the tree from it up to this one are taken back.
 	TakesBack Revision
+	// FailedOn is the node whose gateway this take-back should repair. If it does not, the changes are tried again.
+	FailedOn string
+	// Retry is set if the commit repeats changes that were taken back. Like FailedOn, it needs log format 8.
+	Retry Retry
 	// Unchecked is true if all nodes take the files of this revision without their check hook.
 	Unchecked bool
 	// Locks has the holder of each lock that was held on the author's node, by the lock's name. It needs log format 8.
 	Locks map[string]string
+}
+
+// Retry describes a commit with which a rollout tries changes again.
+type Retry struct {
+	Of    Revision // the take-back
+	Kept  bool     // the files have stayed on the disk of the commit's node
+	Whole bool     // the changes stand or fall together
 }
 
 // Committed is one change of a Commit, with the node before and the entry after it.

@@ -143,7 +143,10 @@ func FromCommit(c manifest.Commit) *pb.Commit {
 	m := &pb.Commit{
 		Revision: uint64(c.Revision), Id: fromID(c.ID), Tree: c.Tree, Origin: fromOrigin(c.Origin),
 		TimeNs: c.Time, Message: c.Message, Changes: make([]*pb.Committed, len(c.Changes)), TakesBack: uint64(c.TakesBack),
-		Unchecked: c.Unchecked,
+		Unchecked: c.Unchecked, FailedOn: c.FailedOn,
+	}
+	if r := c.Retry; r.Of != 0 {
+		m.Retry = &pb.CommitRetry{Of: uint64(r.Of), Kept: r.Kept, Whole: r.Whole}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Locks)) {
 		m.Locks = append(m.Locks, &pb.CommitLock{Name: name, Holder: c.Locks[name]})
@@ -160,7 +163,8 @@ func ToCommit(m *pb.Commit) (manifest.Commit, error) {
 		Revision: manifest.Revision(m.GetRevision()), ID: ToID(m.GetId()), Tree: m.GetTree(),
 		Origin: toOrigin(m.GetOrigin()), Time: m.GetTimeNs(), Message: m.GetMessage(),
 		Changes: make([]manifest.Committed, len(m.GetChanges())), TakesBack: manifest.Revision(m.GetTakesBack()),
-		Unchecked: m.GetUnchecked(),
+		Unchecked: m.GetUnchecked(), FailedOn: m.GetFailedOn(),
+		Retry: manifest.Retry{Of: manifest.Revision(m.GetRetry().GetOf()), Kept: m.GetRetry().GetKept(), Whole: m.GetRetry().GetWhole()},
 	}
 	for _, l := range m.GetLocks() {
 		if c.Locks == nil {

@@ -33,6 +33,7 @@ var level = map[string]int{
 	"internal/session":              0,
 	"internal/policy/repair":        1,
 	"internal/policy/pair":          1,
+	"internal/policy/fate":          1,
 	"internal/policy/loss":          1,
 	"internal/base/periodic":        1,
 	"proto":                         1,

@@ -116,7 +116,7 @@ func (x PutLock_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PutLock_Action.Descriptor instead.
 func (PutLock_Action) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{40, 0}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{41, 0}
 }
 
 // Command is one entry of the Raft log.
@@ -3061,14 +3061,16 @@ func (x *SnapshotTarget) GetEpoch() uint64 {
 type SteerRollout struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Tree          string                 `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`           // that the decision is about; 0: whichever it is
-	Action        uint32                 `protobuf:"varint,3,opt,name=action,proto3" json:"action,omitempty"`         // machine.RolloutAction
-	Nodes         []string               `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`            // release: ids of those that may take the newest revision
-	Why           string                 `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`                // for people
-	Node          string                 `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`              // revert: id of the node that takes the change back
-	Receipts      []*Receipt             `protobuf:"bytes,7,rep,name=receipts,proto3" json:"receipts,omitempty"`      // revert: for the old content
-	Proven        bool                   `protobuf:"varint,8,opt,name=proven,proto3" json:"proven,omitempty"`         // release: nodes were healthy with the newest revision for long enough
-	UpTo          uint64                 `protobuf:"varint,9,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"` // pass, release: the revision that the nodes may take
+	Epoch         uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`                       // that the decision is about; 0: whichever it is
+	Action        uint32                 `protobuf:"varint,3,opt,name=action,proto3" json:"action,omitempty"`                     // machine.RolloutAction
+	Nodes         []string               `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`                        // release: ids of those that may take the newest revision
+	Why           string                 `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`                            // for people
+	Node          string                 `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`                          // revert: id of the node that takes the change back
+	Receipts      []*Receipt             `protobuf:"bytes,7,rep,name=receipts,proto3" json:"receipts,omitempty"`                  // revert: for the old content
+	Proven        bool                   `protobuf:"varint,8,opt,name=proven,proto3" json:"proven,omitempty"`                     // release: nodes were healthy with the newest revision for long enough
+	UpTo          uint64                 `protobuf:"varint,9,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`             // pass, release: the revision that the nodes may take
+	FailedOn      string                 `protobuf:"bytes,10,opt,name=failed_on,json=failedOn,proto3" json:"failed_on,omitempty"` // revert: as in Commit
+	Retries       []*RolloutRetry        `protobuf:"bytes,11,rep,name=retries,proto3" json:"retries,omitempty"`                   // revert: what is committed again, in this order; from format 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3166,6 +3168,81 @@ func (x *SteerRollout) GetUpTo() uint64 {
 	return 0
 }
 
+func (x *SteerRollout) GetFailedOn() string {
+	if x != nil {
+		return x.FailedOn
+	}
+	return ""
+}
+
+func (x *SteerRollout) GetRetries() []*RolloutRetry {
+	if x != nil {
+		return x.Retries
+	}
+	return nil
+}
+
+// RolloutRetry undoes a part of a take-back.
+type RolloutRetry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Retry         *CommitRetry           `protobuf:"bytes,1,opt,name=retry,proto3" json:"retry,omitempty"`             // its "of" is 0 for the take-back of the same command
+	Node          string                 `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`               // that should try it
+	Changes       []uint32               `protobuf:"varint,3,rep,packed,name=changes,proto3" json:"changes,omitempty"` // positions among the take-back's changes, sorted by path
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RolloutRetry) Reset() {
+	*x = RolloutRetry{}
+	mi := &file_gatesync_v1_log_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RolloutRetry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RolloutRetry) ProtoMessage() {}
+
+func (x *RolloutRetry) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_log_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RolloutRetry.ProtoReflect.Descriptor instead.
+func (*RolloutRetry) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *RolloutRetry) GetRetry() *CommitRetry {
+	if x != nil {
+		return x.Retry
+	}
+	return nil
+}
+
+func (x *RolloutRetry) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *RolloutRetry) GetChanges() []uint32 {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
 // SnapshotRollout is a change that not all nodes may take yet.
 type SnapshotRollout struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3178,14 +3255,15 @@ type SnapshotRollout struct {
 	Nodes         []*ReleasedNode        `protobuf:"bytes,7,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	Epoch         uint64                 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	BegunNs       int64                  `protobuf:"varint,9,opt,name=begun_ns,json=begunNs,proto3" json:"begun_ns,omitempty"`
-	Proven        uint64                 `protobuf:"varint,10,opt,name=proven,proto3" json:"proven,omitempty"` // nodes were healthy with this revision for long enough; 0: with none
+	Proven        uint64                 `protobuf:"varint,10,opt,name=proven,proto3" json:"proven,omitempty"`  // nodes were healthy with this revision for long enough; 0: with none
+	Staying       []*ReleasedNode        `protobuf:"bytes,11,rep,name=staying,proto3" json:"staying,omitempty"` // as in manifest.Rollout; from format 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotRollout) Reset() {
 	*x = SnapshotRollout{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[37]
+	mi := &file_gatesync_v1_log_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3197,7 +3275,7 @@ func (x *SnapshotRollout) String() string {
 func (*SnapshotRollout) ProtoMessage() {}
 
 func (x *SnapshotRollout) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[37]
+	mi := &file_gatesync_v1_log_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3210,7 +3288,7 @@ func (x *SnapshotRollout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRollout.ProtoReflect.Descriptor instead.
 func (*SnapshotRollout) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SnapshotRollout) GetTree() string {
@@ -3283,6 +3361,13 @@ func (x *SnapshotRollout) GetProven() uint64 {
 	return 0
 }
 
+func (x *SnapshotRollout) GetStaying() []*ReleasedNode {
+	if x != nil {
+		return x.Staying
+	}
+	return nil
+}
+
 type ReleasedNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -3293,7 +3378,7 @@ type ReleasedNode struct {
 
 func (x *ReleasedNode) Reset() {
 	*x = ReleasedNode{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[38]
+	mi := &file_gatesync_v1_log_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3305,7 +3390,7 @@ func (x *ReleasedNode) String() string {
 func (*ReleasedNode) ProtoMessage() {}
 
 func (x *ReleasedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[38]
+	mi := &file_gatesync_v1_log_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3318,7 +3403,7 @@ func (x *ReleasedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasedNode.ProtoReflect.Descriptor instead.
 func (*ReleasedNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{38}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReleasedNode) GetNode() string {
@@ -3348,7 +3433,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[39]
+	mi := &file_gatesync_v1_log_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3360,7 +3445,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[39]
+	mi := &file_gatesync_v1_log_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3373,7 +3458,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{39}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Lock) GetName() string {
@@ -3416,7 +3501,7 @@ type PutLock struct {
 
 func (x *PutLock) Reset() {
 	*x = PutLock{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[40]
+	mi := &file_gatesync_v1_log_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3428,7 +3513,7 @@ func (x *PutLock) String() string {
 func (*PutLock) ProtoMessage() {}
 
 func (x *PutLock) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[40]
+	mi := &file_gatesync_v1_log_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3441,7 +3526,7 @@ func (x *PutLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLock.ProtoReflect.Descriptor instead.
 func (*PutLock) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{40}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PutLock) GetAction() PutLock_Action {
@@ -3682,7 +3767,7 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x0eSnapshotTarget\x12.\n" +
 	"\x06target\x18\x01 \x01(\v2\x16.gatesync.v1.PutTargetR\x06target\x12\x16\n" +
 	"\x06pusher\x18\x02 \x01(\tR\x06pusher\x12\x14\n" +
-	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\"\xeb\x01\n" +
+	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\"\xbd\x02\n" +
 	"\fSteerRollout\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
@@ -3692,7 +3777,14 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x04node\x18\x06 \x01(\tR\x04node\x120\n" +
 	"\breceipts\x18\a \x03(\v2\x14.gatesync.v1.ReceiptR\breceipts\x12\x16\n" +
 	"\x06proven\x18\b \x01(\bR\x06proven\x12\x13\n" +
-	"\x05up_to\x18\t \x01(\x04R\x04upTo\"\xa4\x02\n" +
+	"\x05up_to\x18\t \x01(\x04R\x04upTo\x12\x1b\n" +
+	"\tfailed_on\x18\n" +
+	" \x01(\tR\bfailedOn\x123\n" +
+	"\aretries\x18\v \x03(\v2\x19.gatesync.v1.RolloutRetryR\aretries\"l\n" +
+	"\fRolloutRetry\x12.\n" +
+	"\x05retry\x18\x01 \x01(\v2\x18.gatesync.v1.CommitRetryR\x05retry\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\tR\x04node\x12\x18\n" +
+	"\achanges\x18\x03 \x03(\rR\achanges\"\xd9\x02\n" +
 	"\x0fSnapshotRollout\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x04R\x04base\x12\x16\n" +
@@ -3704,7 +3796,8 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x05epoch\x18\b \x01(\x04R\x05epoch\x12\x19\n" +
 	"\bbegun_ns\x18\t \x01(\x03R\abegunNs\x12\x16\n" +
 	"\x06proven\x18\n" +
-	" \x01(\x04R\x06proven\"7\n" +
+	" \x01(\x04R\x06proven\x123\n" +
+	"\astaying\x18\v \x03(\v2\x19.gatesync.v1.ReleasedNodeR\astaying\"7\n" +
 	"\fReleasedNode\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x13\n" +
 	"\x05up_to\x18\x02 \x01(\x04R\x04upTo\"b\n" +
@@ -3735,7 +3828,7 @@ func file_gatesync_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_gatesync_v1_log_proto_goTypes = []any{
 	(IncarnationStart_Cause)(0), // 0: gatesync.v1.IncarnationStart.Cause
 	(PutLock_Action)(0),         // 1: gatesync.v1.PutLock.Action
@@ -3776,26 +3869,28 @@ var file_gatesync_v1_log_proto_goTypes = []any{
 	(*AssignTarget)(nil),        // 36: gatesync.v1.AssignTarget
 	(*SnapshotTarget)(nil),      // 37: gatesync.v1.SnapshotTarget
 	(*SteerRollout)(nil),        // 38: gatesync.v1.SteerRollout
-	(*SnapshotRollout)(nil),     // 39: gatesync.v1.SnapshotRollout
-	(*ReleasedNode)(nil),        // 40: gatesync.v1.ReleasedNode
-	(*Lock)(nil),                // 41: gatesync.v1.Lock
-	(*PutLock)(nil),             // 42: gatesync.v1.PutLock
-	(*Changeset)(nil),           // 43: gatesync.v1.Changeset
-	(*PutSecret)(nil),           // 44: gatesync.v1.PutSecret
-	(*RevokeSecrets)(nil),       // 45: gatesync.v1.RevokeSecrets
-	(*PutRules)(nil),            // 46: gatesync.v1.PutRules
-	(*Member)(nil),              // 47: gatesync.v1.Member
-	(*Result)(nil),              // 48: gatesync.v1.Result
-	(*Commit)(nil),              // 49: gatesync.v1.Commit
-	(*StoredSecrets)(nil),       // 50: gatesync.v1.StoredSecrets
-	(*ClusterRules)(nil),        // 51: gatesync.v1.ClusterRules
-	(*RuleChange)(nil),          // 52: gatesync.v1.RuleChange
-	(*Node)(nil),                // 53: gatesync.v1.Node
-	(*Receipt)(nil),             // 54: gatesync.v1.Receipt
-	(*RolloutRules)(nil),        // 55: gatesync.v1.RolloutRules
+	(*RolloutRetry)(nil),        // 39: gatesync.v1.RolloutRetry
+	(*SnapshotRollout)(nil),     // 40: gatesync.v1.SnapshotRollout
+	(*ReleasedNode)(nil),        // 41: gatesync.v1.ReleasedNode
+	(*Lock)(nil),                // 42: gatesync.v1.Lock
+	(*PutLock)(nil),             // 43: gatesync.v1.PutLock
+	(*Changeset)(nil),           // 44: gatesync.v1.Changeset
+	(*PutSecret)(nil),           // 45: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),       // 46: gatesync.v1.RevokeSecrets
+	(*PutRules)(nil),            // 47: gatesync.v1.PutRules
+	(*Member)(nil),              // 48: gatesync.v1.Member
+	(*Result)(nil),              // 49: gatesync.v1.Result
+	(*Commit)(nil),              // 50: gatesync.v1.Commit
+	(*StoredSecrets)(nil),       // 51: gatesync.v1.StoredSecrets
+	(*ClusterRules)(nil),        // 52: gatesync.v1.ClusterRules
+	(*RuleChange)(nil),          // 53: gatesync.v1.RuleChange
+	(*Node)(nil),                // 54: gatesync.v1.Node
+	(*Receipt)(nil),             // 55: gatesync.v1.Receipt
+	(*CommitRetry)(nil),         // 56: gatesync.v1.CommitRetry
+	(*RolloutRules)(nil),        // 57: gatesync.v1.RolloutRules
 }
 var file_gatesync_v1_log_proto_depIdxs = []int32{
-	43, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
+	44, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
 	10, // 1: gatesync.v1.Command.put_member:type_name -> gatesync.v1.PutMember
 	11, // 2: gatesync.v1.Command.remove_member:type_name -> gatesync.v1.RemoveMember
 	14, // 3: gatesync.v1.Command.put_token:type_name -> gatesync.v1.PutToken
@@ -3806,8 +3901,8 @@ var file_gatesync_v1_log_proto_depIdxs = []int32{
 	3,  // 8: gatesync.v1.Command.noop:type_name -> gatesync.v1.Noop
 	29, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
 	15, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
-	44, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
-	45, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
+	45, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
+	46, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
 	5,  // 13: gatesync.v1.Command.set_format:type_name -> gatesync.v1.SetFormat
 	7,  // 14: gatesync.v1.Command.put_authority:type_name -> gatesync.v1.PutAuthority
 	8,  // 15: gatesync.v1.Command.use_authority:type_name -> gatesync.v1.UseAuthority
@@ -3821,55 +3916,58 @@ var file_gatesync_v1_log_proto_depIdxs = []int32{
 	38, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
 	12, // 24: gatesync.v1.Command.forget_member:type_name -> gatesync.v1.ForgetMember
 	13, // 25: gatesync.v1.Command.readmit_member:type_name -> gatesync.v1.ReadmitMember
-	46, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
-	42, // 27: gatesync.v1.Command.put_lock:type_name -> gatesync.v1.PutLock
+	47, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
+	43, // 27: gatesync.v1.Command.put_lock:type_name -> gatesync.v1.PutLock
 	6,  // 28: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
-	47, // 29: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
-	47, // 30: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
-	47, // 31: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
-	48, // 32: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
-	41, // 33: gatesync.v1.Outcome.lock:type_name -> gatesync.v1.Lock
+	48, // 29: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
+	48, // 30: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
+	48, // 31: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
+	49, // 32: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
+	42, // 33: gatesync.v1.Outcome.lock:type_name -> gatesync.v1.Lock
 	21, // 34: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
 	23, // 35: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
 	24, // 36: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
-	49, // 37: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
-	47, // 38: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
+	50, // 37: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
+	48, // 38: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
 	25, // 39: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
 	26, // 40: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
 	27, // 41: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
-	43, // 42: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
+	44, // 42: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
 	30, // 43: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
 	33, // 44: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
 	37, // 45: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
-	39, // 46: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
+	40, // 46: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
 	4,  // 47: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
-	50, // 48: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
+	51, // 48: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
 	6,  // 49: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
-	47, // 50: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
-	51, // 51: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
-	52, // 52: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
-	41, // 53: gatesync.v1.SnapshotHeader.locks:type_name -> gatesync.v1.Lock
+	48, // 50: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
+	52, // 51: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
+	53, // 52: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
+	42, // 53: gatesync.v1.SnapshotHeader.locks:type_name -> gatesync.v1.Lock
 	22, // 54: gatesync.v1.SnapshotHeader.starts:type_name -> gatesync.v1.IncarnationStart
 	0,  // 55: gatesync.v1.IncarnationStart.cause:type_name -> gatesync.v1.IncarnationStart.Cause
 	17, // 56: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
-	53, // 57: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
+	54, // 57: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
 	14, // 58: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
 	19, // 59: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
-	47, // 60: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
+	48, // 60: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
 	31, // 61: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
 	31, // 62: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
 	34, // 63: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
-	54, // 64: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
-	55, // 65: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
-	40, // 66: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
-	1,  // 67: gatesync.v1.PutLock.action:type_name -> gatesync.v1.PutLock.Action
-	41, // 68: gatesync.v1.PutLock.lock:type_name -> gatesync.v1.Lock
-	41, // 69: gatesync.v1.PutLock.expired:type_name -> gatesync.v1.Lock
-	70, // [70:70] is the sub-list for method output_type
-	70, // [70:70] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	55, // 64: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
+	39, // 65: gatesync.v1.SteerRollout.retries:type_name -> gatesync.v1.RolloutRetry
+	56, // 66: gatesync.v1.RolloutRetry.retry:type_name -> gatesync.v1.CommitRetry
+	57, // 67: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
+	41, // 68: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
+	41, // 69: gatesync.v1.SnapshotRollout.staying:type_name -> gatesync.v1.ReleasedNode
+	1,  // 70: gatesync.v1.PutLock.action:type_name -> gatesync.v1.PutLock.Action
+	42, // 71: gatesync.v1.PutLock.lock:type_name -> gatesync.v1.Lock
+	42, // 72: gatesync.v1.PutLock.expired:type_name -> gatesync.v1.Lock
+	73, // [73:73] is the sub-list for method output_type
+	73, // [73:73] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_log_proto_init() }
@@ -3931,7 +4029,7 @@ func file_gatesync_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_log_proto_rawDesc), len(file_gatesync_v1_log_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   41,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

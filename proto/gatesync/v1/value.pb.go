@@ -847,6 +847,8 @@ type Commit struct {
 	TakesBack     uint64                 `protobuf:"varint,120,opt,name=takes_back,json=takesBack,proto3" json:"takes_back,omitempty"` // the end of a rollout that failed: the first of the revisions that it takes back
 	Unchecked     bool                   `protobuf:"varint,200,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                  // as in Changeset
 	Locks         []*CommitLock          `protobuf:"bytes,900,rep,name=locks,proto3" json:"locks,omitempty"`                           // by name; from format 8
+	FailedOn      string                 `protobuf:"bytes,901,opt,name=failed_on,json=failedOn,proto3" json:"failed_on,omitempty"`     // as in manifest.Commit; from format 8
+	Retry         *CommitRetry           `protobuf:"bytes,902,opt,name=retry,proto3" json:"retry,omitempty"`                           // from format 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -951,6 +953,81 @@ func (x *Commit) GetLocks() []*CommitLock {
 	return nil
 }
 
+func (x *Commit) GetFailedOn() string {
+	if x != nil {
+		return x.FailedOn
+	}
+	return ""
+}
+
+func (x *Commit) GetRetry() *CommitRetry {
+	if x != nil {
+		return x.Retry
+	}
+	return nil
+}
+
+// CommitRetry is manifest.Retry.
+type CommitRetry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Of            uint64                 `protobuf:"varint,1,opt,name=of,proto3" json:"of,omitempty"`
+	Kept          bool                   `protobuf:"varint,2,opt,name=kept,proto3" json:"kept,omitempty"`
+	Whole         bool                   `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommitRetry) Reset() {
+	*x = CommitRetry{}
+	mi := &file_gatesync_v1_value_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommitRetry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommitRetry) ProtoMessage() {}
+
+func (x *CommitRetry) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_value_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommitRetry.ProtoReflect.Descriptor instead.
+func (*CommitRetry) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *CommitRetry) GetOf() uint64 {
+	if x != nil {
+		return x.Of
+	}
+	return 0
+}
+
+func (x *CommitRetry) GetKept() bool {
+	if x != nil {
+		return x.Kept
+	}
+	return false
+}
+
+func (x *CommitRetry) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
 // CommitLock is a lock that a run on the node of a commit's author held.
 type CommitLock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -962,7 +1039,7 @@ type CommitLock struct {
 
 func (x *CommitLock) Reset() {
 	*x = CommitLock{}
-	mi := &file_gatesync_v1_value_proto_msgTypes[12]
+	mi := &file_gatesync_v1_value_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +1051,7 @@ func (x *CommitLock) String() string {
 func (*CommitLock) ProtoMessage() {}
 
 func (x *CommitLock) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_value_proto_msgTypes[12]
+	mi := &file_gatesync_v1_value_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +1064,7 @@ func (x *CommitLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitLock.ProtoReflect.Descriptor instead.
 func (*CommitLock) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{12}
+	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CommitLock) GetName() string {
@@ -1025,7 +1102,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_gatesync_v1_value_proto_msgTypes[13]
+	mi := &file_gatesync_v1_value_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1037,7 +1114,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_value_proto_msgTypes[13]
+	mi := &file_gatesync_v1_value_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1050,7 +1127,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{13}
+	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Member) GetId() string {
@@ -1206,7 +1283,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\tCommitted\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12#\n" +
 	"\x03old\x18\x02 \x01(\v2\x11.gatesync.v1.NodeR\x03old\x12$\n" +
-	"\x03new\x18\x03 \x01(\v2\x12.gatesync.v1.EntryR\x03new\"\xe2\x02\n" +
+	"\x03new\x18\x03 \x01(\v2\x12.gatesync.v1.EntryR\x03new\"\xb1\x03\n" +
 	"\x06Commit\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12(\n" +
 	"\x02id\x18\x02 \x01(\v2\x18.gatesync.v1.ChangesetIDR\x02id\x12\x12\n" +
@@ -1218,7 +1295,13 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\n" +
 	"takes_back\x18x \x01(\x04R\ttakesBack\x12\x1d\n" +
 	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\x12.\n" +
-	"\x05locks\x18\x84\a \x03(\v2\x17.gatesync.v1.CommitLockR\x05locks\"8\n" +
+	"\x05locks\x18\x84\a \x03(\v2\x17.gatesync.v1.CommitLockR\x05locks\x12\x1c\n" +
+	"\tfailed_on\x18\x85\a \x01(\tR\bfailedOn\x12/\n" +
+	"\x05retry\x18\x86\a \x01(\v2\x18.gatesync.v1.CommitRetryR\x05retry\"G\n" +
+	"\vCommitRetry\x12\x0e\n" +
+	"\x02of\x18\x01 \x01(\x04R\x02of\x12\x12\n" +
+	"\x04kept\x18\x02 \x01(\bR\x04kept\x12\x14\n" +
+	"\x05whole\x18\x03 \x01(\bR\x05whole\"8\n" +
 	"\n" +
 	"CommitLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -1249,7 +1332,7 @@ func file_gatesync_v1_value_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_value_proto_rawDescData
 }
 
-var file_gatesync_v1_value_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_gatesync_v1_value_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_gatesync_v1_value_proto_goTypes = []any{
 	(*Entry)(nil),        // 0: gatesync.v1.Entry
 	(*Node)(nil),         // 1: gatesync.v1.Node
@@ -1263,8 +1346,9 @@ var file_gatesync_v1_value_proto_goTypes = []any{
 	(*Result)(nil),       // 9: gatesync.v1.Result
 	(*Committed)(nil),    // 10: gatesync.v1.Committed
 	(*Commit)(nil),       // 11: gatesync.v1.Commit
-	(*CommitLock)(nil),   // 12: gatesync.v1.CommitLock
-	(*Member)(nil),       // 13: gatesync.v1.Member
+	(*CommitRetry)(nil),  // 12: gatesync.v1.CommitRetry
+	(*CommitLock)(nil),   // 13: gatesync.v1.CommitLock
+	(*Member)(nil),       // 14: gatesync.v1.Member
 }
 var file_gatesync_v1_value_proto_depIdxs = []int32{
 	0,  // 0: gatesync.v1.Node.entry:type_name -> gatesync.v1.Entry
@@ -1280,12 +1364,13 @@ var file_gatesync_v1_value_proto_depIdxs = []int32{
 	3,  // 10: gatesync.v1.Commit.id:type_name -> gatesync.v1.ChangesetID
 	4,  // 11: gatesync.v1.Commit.origin:type_name -> gatesync.v1.Origin
 	10, // 12: gatesync.v1.Commit.changes:type_name -> gatesync.v1.Committed
-	12, // 13: gatesync.v1.Commit.locks:type_name -> gatesync.v1.CommitLock
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	13, // 13: gatesync.v1.Commit.locks:type_name -> gatesync.v1.CommitLock
+	12, // 14: gatesync.v1.Commit.retry:type_name -> gatesync.v1.CommitRetry
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_value_proto_init() }
@@ -1299,7 +1384,7 @@ func file_gatesync_v1_value_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_value_proto_rawDesc), len(file_gatesync_v1_value_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
