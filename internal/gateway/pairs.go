@@ -6,7 +6,6 @@ import (
 	"encoding/pem"
 	"maps"
 	"path"
-	"slices"
 )
 
 // Half describes a file with either a private key or certificates. The zero value stands for any other file.
@@ -48,34 +47,56 @@ func ParseHalf(text []byte) Half {
 	return Half{isKey, string(public)}
 }
 
+// other returns the half that matches h.
+func (h Half) other() Half { return Half{!h.IsKey, h.Public} }
+
 // SplitPair returns a changed file that matches none of its former partners, and an unchanged one of these, or two empty strings.
+// It takes linear time, and chooses the first such file by name.
 func SplitPair(before, now map[string]Half) (changed, partner string) {
 	if maps.Equal(before, now) {
 		return "", ""
 	}
-	paths := slices.Sorted(maps.Keys(before))
-	for _, p := range paths {
-		if now[p] == before[p] || now[p] == (Half{}) {
-			continue
-		}
-		unchanged, followed := "", false
-		for _, other := range paths {
-			if before[other] != (Half{!before[p].IsKey, before[p].Public}) {
-				continue
-			}
-			if followed = followed || now[other].Public == now[p].Public; now[other] == before[other] {
-				if unchanged = other; other == path.Join(path.Dir(p), "fullchain.pem") { // certbot writes it last, and gateways read it
-					return p, other
-				}
-			}
-		}
-		// A file that catches up with its directory does not wait for an old copy in an archive.
-		caughtUp := path.Dir(unchanged) != path.Dir(p) && slices.ContainsFunc(slices.Collect(maps.Keys(now)), func(other string) bool {
-			return now[other] == Half{!now[p].IsKey, now[p].Public} && path.Dir(other) == path.Dir(p)
-		})
-		if unchanged != "" && !followed && !caughtUp {
-			return p, unchanged
+	r := renewal{before, now, map[Half]string{}, map[halfAnd]bool{}, map[halfAnd]bool{}}
+	for p, h := range now {
+		r.became[halfAnd{before[p], h.Public}], r.inDir[halfAnd{h, path.Dir(p)}] = true, true
+		if before[p] == h {
+			r.unchanged[h] = max(r.unchanged[h], p)
 		}
 	}
-	return "", ""
+	for p := range before {
+		if left := r.leftBehind(p); left != "" && (changed == "" || p < changed) {
+			changed, partner = p, left
+		}
+	}
+	return changed, partner
+}
+
+// renewal indexes two states of a tree's keys and certificates.
+type renewal struct {
+	before, now map[string]Half
+	unchanged   map[Half]string  // the last file that still has a half
+	became      map[halfAnd]bool // a file's former half, and its present public key
+	inDir       map[halfAnd]bool // a file's present half, and its directory
+}
+
+type halfAnd struct {
+	Half
+	with string
+}
+
+// leftBehind returns the former partner for which a changed file waits, or "".
+func (r renewal) leftBehind(p string) string {
+	is, former, dir := r.now[p], r.before[p].other(), path.Dir(p)
+	if is == r.before[p] || is == (Half{}) {
+		return ""
+	}
+	if chain := path.Join(dir, "fullchain.pem"); r.before[chain] == former && r.now[chain] == former {
+		return chain // certbot writes it last, and gateways read it
+	}
+	// A file that catches up with its directory does not wait for an old copy in an archive.
+	caughtUp := path.Dir(r.unchanged[former]) != dir && r.inDir[halfAnd{is.other(), dir}]
+	if caughtUp || r.became[halfAnd{former, is.Public}] {
+		return ""
+	}
+	return r.unchanged[former]
 }
