@@ -28,6 +28,8 @@ type endpoint struct {
 	closed bool // the connection was refused
 }
 
+func (e endpoint) works() bool { return e.status > 0 && e.status < http.StatusInternalServerError }
+
 // localURL returns the URL for an address of a configuration. host may be a wildcard. The result is ""
 // if the address has a name or a variable in it.
 func localURL(tls bool, host, port, path string) string {
@@ -123,7 +125,7 @@ func (p *Plan) healthHook(found []endpoint, pidFile string, o Options) string {
 	if i := first(func(e endpoint) bool { return plain(e) && e.status > 0 && e.status < http.StatusBadRequest }); i >= 0 {
 		return found[i].url
 	}
-	if i := first(func(e endpoint) bool { return e.status > 0 && e.status < http.StatusInternalServerError }); i >= 0 {
+	if i := first(endpoint.works); i >= 0 {
 		p.note("%s answers %d, so health accepts any status below 500; %s", found[i].url, found[i].status, better)
 		return answers(i)
 	}

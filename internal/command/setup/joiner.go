@@ -97,7 +97,12 @@ func HealthNow(ctx context.Context, t config.Tree, o Options) string {
 	if apply, _ := config.CommandWords(t.Hooks.Apply); pidFile == "" { // an HAProxy without a master
 		pidFile = cmp.Or(optionValues(apply, "-p")...)
 	}
-	return cmp.Or(new(Plan).healthHook(endpoints(ctx, urls, o), pidFile, o), t.Hooks.Health)
+	found := endpoints(ctx, urls, o)
+	asked := func(e endpoint) bool { return strings.HasSuffix(strings.Trim(t.Hooks.Health, `'"`), e.url) }
+	if slices.ContainsFunc(found, asked) && !slices.ContainsFunc(found, endpoint.works) {
+		return t.Hooks.Health // the hook fits the files and the gateway is broken, which a weaker hook would hide
+	}
+	return cmp.Or(new(Plan).healthHook(found, pidFile, o), t.Hooks.Health)
 }
 
 // JoinFlags returns the flags that give an equal machine these trees. complete is set if it also gets hooks for all that have some.
