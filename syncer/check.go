@@ -2,8 +2,10 @@ package syncer
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -32,7 +34,11 @@ func (s *Syncer) check(ctx context.Context, e *loop.Propose) bool {
 	if judge == nil && !s.onMount() {
 		return true
 	}
+	view, _ := s.cfg.Log.View(s.cfg.Tree)
 	pass, why, err := s.passing(ctx, *e, judge)
+	if why != "" && isEmpty(view) && s.importArrives(ctx, e.Changes) {
+		why, err = "", errors.New("the cluster's files have arrived during the check")
+	}
 	if ctx.Err() != nil {
 		return false
 	}
@@ -42,6 +48,27 @@ func (s *Syncer) check(ctx context.Context, e *loop.Propose) bool {
 	}
 	e.Changes = pass
 	return true
+}
+
+// importTimeout is how long a joiner's first refusal waits for the founder's files.
+const importTimeout = 5 * time.Second
+
+func isEmpty(v manifest.View) bool { return v.Manifest == nil || v.Manifest.Len() == 0 }
+
+// importArrives reports whether a joiner's empty tree gets its files soon. Without them, the check refuses valid edits.
+func (s *Syncer) importArrives(ctx context.Context, edits []manifest.Change) bool {
+	ctx, cancel := context.WithTimeout(ctx, importTimeout)
+	defer cancel()
+	arrived := func(*loop.Loop) bool {
+		view, _ := s.cfg.Log.View(s.cfg.Tree)
+		return !isEmpty(view)
+	}
+	st, err := s.LoopStatus(ctx)
+	wasHeld := slices.ContainsFunc(edits, func(c manifest.Change) bool { return st.Notes[c.Path].Guard != "" })
+	if err != nil || wasHeld || len(st.Noted[loop.GuardJoiner]) == 0 {
+		return !wasHeld && arrived(nil)
+	}
+	return s.until(ctx, arrived) == nil
 }
 
 // passing returns the changes to propose for a batch. If some must be withheld, the others are checked again without them.
@@ -64,7 +91,7 @@ func (s *Syncer) passing(ctx context.Context, e loop.Propose, judge Check) (pass
 		held, err := ask(ctx, s, func(l *loop.Loop) map[manifest.Path]loop.Note { return l.ToWithhold(passed, rest.Has) })
 		if len(held) == 0 {
 			if len(refused) > 0 {
-				s.inbox.post(loop.Passed{Batch: e.Batch, Changes: pass})
+				s.inbox.post(loop.Passed{Changes: pass})
 			}
 			return pass, "", err
 		}

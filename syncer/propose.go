@@ -79,7 +79,7 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 	if set.Message = s.reasons.of(e.Changes); e.Upgrade {
 		set.Message = product.UpgradeMessage
 	}
-	if s.cfg.Check != nil || e.Large { // only an atomic changeset can span log entries
+	if s.cfg.Check != nil || s.cfg.Loop.IsLarge(e.Changes) { // only an atomic changeset can span log entries
 		set.Mode = manifest.Atomic // the check may refuse a part of what has passed together
 	}
 	if s.cfg.Inline != nil {

@@ -59,20 +59,10 @@ func (s *session) form(args []string) error {
 			return err
 		}
 	}
-	if err := errors.Join(s.awaitImport(), s.AwaitReady()); err != nil {
+	if err := s.AwaitReady(); err != nil {
 		return err
 	}
 	s.oracle.settled()
-	return nil
-}
-
-// awaitImport waits for the founder's files. A joiner is ready before it has them, and its check refuses each edit until then.
-func (s *session) awaitImport() error {
-	for _, n := range s.Gateways() {
-		if s.Kind() == vcluster.Nginx && n.Run("wait", "--revision", "1").Code != 0 {
-			return fmt.Errorf("%s lacks the first import", n.Name)
-		}
-	}
 	return nil
 }
 

@@ -9,6 +9,17 @@ import (
 // changeOverhead is the size of a change in the log without its path and target.
 const changeOverhead = 80
 
+func logBytes(c manifest.Change) int { return changeOverhead + len(c.Path) + len(c.New.Target) }
+
+// IsLarge reports whether some changes may need several log entries.
+func (c Config) IsLarge(changes []manifest.Change) bool {
+	size := 0
+	for _, change := range changes {
+		size += logBytes(change)
+	}
+	return size > c.BatchBytes+c.BatchBytes/4 // an ordinary batch exceeds its bound by one change
+}
+
 // batchBuilder turns queued changes into batches. It lives for one call of offerBatches.
 type batchBuilder struct {
 	l     *Loop
@@ -40,24 +51,26 @@ func (bb *batchBuilder) challenges() bool {
 			bb.take(p, &b)
 		}
 	}
-	if q.hasChallenge = b.full(bb.l.cfg); len(b.changes) > 0 {
-		q.lane.batch, q.lane.full = bb.l.send(b), false
-	}
+	q.hasChallenge = b.full(bb.l.cfg)
+	bb.l.sendInLane(b)
 	return len(b.changes) > 0
 }
 
 func (bb *batchBuilder) smallChanges() {
 	l := bb.l
 	var b batch
+	// Each batch is checked together with all refused edits, so many of these would make small batches cost quadratic time.
+	bounds, factor := l.cfg, 1+2*len(l.refusals.seen)/max(1, l.cfg.BatchChanges)
+	bounds.BatchChanges, bounds.BatchBytes = factor*bounds.BatchChanges, factor*bounds.BatchBytes
 	for p := range l.proposals.small.all() {
-		if b.full(l.cfg) {
+		if b.full(bounds) {
 			break
 		}
 		bb.directories(p, &b)
 		bb.take(p, &b)
 	}
 	for p := range l.proposals.links.all() {
-		if b.full(l.cfg) {
+		if b.full(bounds) {
 			break // and no removal is added that a link could lead to
 		}
 		switch w := l.works.get(p); {
@@ -74,10 +87,8 @@ func (bb *batchBuilder) smallChanges() {
 			bb.add(p, &b)
 		}
 	}
-	if len(b.changes) > 0 {
-		l.proposals.lane.batch = l.send(b)
-	}
-	l.proposals.lane.full = b.full(l.cfg)
+	l.proposals.lane.full = false
+	l.sendInLane(b)
 }
 
 // directories adds the queued directories above p. By the order of the preset they may
@@ -123,6 +134,7 @@ type batch struct {
 	bytes   int
 	content int64
 	in      pathSet
+	whole   bool // it has all refused edits or a first import, whatever their size
 }
 
 func (b *batch) full(c Config) bool {
@@ -135,7 +147,7 @@ func (b *batch) add(c manifest.Change) {
 	}
 	b.in.add(c.Path)
 	b.changes = append(b.changes, c)
-	b.bytes += changeOverhead + len(c.Path) + len(c.New.Target)
+	b.bytes += logBytes(c)
 	b.content += c.New.Size
 }
 

@@ -29,10 +29,13 @@ type refusals struct {
 	seen    map[manifest.Path]*Observation
 	due     bool      // what the check would see may have changed since it ran
 	looking bool      // the paths are looked at, so that no outdated edit is checked
-	awaited bool      // a scan has made the check due, and `wait` begins with a scan
 	batch   uint64    // of the newest check
 	at      time.Time // when the next check is due without a change; zero: not planned
 	pauses  int       // how often that time has come since the last change
+
+	awaited   bool   // a scan has made the check due, and `wait` begins with a scan
+	since     uint32 // with awaited: the loop's newest mark at that scan
+	overtaken bool   // with awaited: another batch has gone first, so the next one is this check
 
 	approved pathSet // an operator had approved these before the check refused them
 	// unconfirmed has the deletions of an earlier run, until two looks of this run have found them.
@@ -77,6 +80,13 @@ func (r *refusals) looked(obs *Observation) {
 // changed records that the check would see another tree than at its last run.
 func (r *refusals) changed() { r.due, r.pauses, r.at = true, 0, time.Time{} }
 
+// scanned makes the check due, and includes it in each wait that begins after the mark.
+func (r *refusals) scanned(mark uint32) {
+	if r.due = true; !r.awaited {
+		r.awaited, r.since = true, mark
+	}
+}
+
 // ignoredChanged brings the next check forward. It does not begin at once, because a log file in
 // the tree changes all the time.
 func (r *refusals) ignoredChanged(now time.Time, timers *timerHeap) {
@@ -103,11 +113,6 @@ func (r *refusals) needsApproval(p manifest.Path, tree *readOnlyEdits) bool {
 	return tree.closed() && !r.approved.has(p)
 }
 
-// refusedByCheck holds a path whose proposal the check has refused.
-func (l *Loop) refusedByCheck(w *work, why string) {
-	l.holdProposal(w, Note{Guard: GuardCheck, Why: l.refusalReason(w, why)})
-}
-
 // holdProposal ends the proposal of a path with a note.
 func (l *Loop) holdProposal(w *work, n Note) {
 	c, _ := l.view.Manifest.Get(w.path)
@@ -128,10 +133,7 @@ func (l *Loop) holdProposal(w *work, n Note) {
 }
 
 // Passed says that the check has passed some changes, which are proposed next.
-type Passed struct {
-	Batch   uint64
-	Changes []manifest.Change
-}
+type Passed struct{ Changes []manifest.Change }
 
 // CheckAgain makes the next check of the refused edits due now.
 type CheckAgain struct{}
@@ -145,6 +147,9 @@ func (l *Loop) passed(ev Passed) {
 		if n := l.notes.at(c.Path); n.isRechecked() && n.Entry.Same(c.New) {
 			l.notes.passed.add(c.Path)
 			l.notes.touch(c.Path)
+			if w := l.works.get(c.Path); w != nil {
+				w.unsettledSince = 0 // each running wait includes it
+			}
 		}
 	}
 }
@@ -157,6 +162,7 @@ func (l *Loop) checkAnswered(ev Proposed, paths []manifest.Path) {
 	}
 	switch {
 	case ev.Batch != r.batch:
+		r.overtaken = r.awaited
 		// Two batches that were checked at the same time may pass together.
 		r.due = r.due || ev.Unchecked != "" && len(l.proposals.batches) > 0
 	case ev.Unchecked == "":
@@ -169,18 +175,25 @@ func (l *Loop) checkAnswered(ev Proposed, paths []manifest.Path) {
 	}
 }
 
-// recheckRefused takes the next step towards checking the refused edits again. New edits go first,
-// because the executor checks them together with the refused ones.
-func (l *Loop) recheckRefused() {
+// mayRecheck reports whether there are refused edits that this tree could propose.
+func (l *Loop) mayRecheck() bool {
+	return len(l.refusals.seen) > 0 && (!l.readOnly.closed() || len(l.refusals.approved) > 0) && !l.root.joiner()
+}
+
+// awaitsRecheck reports whether a wait that began at a mark includes a check that has not begun.
+func (l *Loop) awaitsRecheck(mark uint32) bool {
+	return l.refusals.awaited && l.refusals.since < mark && l.mayRecheck() && l.mayAct() && !l.root.paused
+}
+
+// prepareRecheck takes the next step towards checking the refused edits again, and reports whether they are
+// the next batch. New edits go first, because the executor checks them together with the refused ones.
+func (l *Loop) prepareRecheck() bool {
 	r := &l.refusals
-	if len(r.seen) == 0 {
-		if len(l.proposals.batches) == 0 {
-			*r = refusals{seen: r.seen}
-		}
-		return
+	if len(r.seen) == 0 && len(l.proposals.batches) == 0 {
+		*r = refusals{seen: r.seen}
 	}
-	if l.readOnly.closed() && len(r.approved) == 0 || l.root.joiner() {
-		return
+	if !l.mayRecheck() {
+		return false
 	}
 	if !r.at.IsZero() && !l.now.Before(r.at) {
 		r.due, r.at = true, time.Time{}
@@ -190,9 +203,10 @@ func (l *Loop) recheckRefused() {
 		r.at = l.now.Add(backoff.Delay(minRecheckInterval, maxRecheckInterval, r.pauses))
 		l.timers.add(r.at, "")
 	}
+	free := l.proposals.laneFree(l.view.Revision)
 	switch {
 	case !r.due:
-	case len(l.proposals.batches) > 0 || !l.proposals.laneFree(l.view.Revision):
+	case !r.overtaken && (len(l.proposals.batches) > 0 || !free):
 		r.looking = false
 	case !r.looking:
 		r.looking = true
@@ -201,10 +215,8 @@ func (l *Loop) recheckRefused() {
 				l.lookNow(l.recheckWork(p))
 			}
 		}
-	case r.decided(l.works):
-		l.sendRefused()
-		r.due, r.looking, r.awaited = false, false, false
 	}
+	return r.looking && free && r.decided(l.works)
 }
 
 // recheckWork begins the work on a refused path. After a scan, each running `wait` includes it.
@@ -226,42 +238,49 @@ func (r *refusals) decided(works *workMap) bool {
 	return true
 }
 
-// sendRefused proposes the refused edits as one batch, whatever its size, because a part of them
-// may not pass. Their notes stay until the check has passed.
-func (l *Loop) sendRefused() {
-	var b batch
+// takeRefused adds a refused edit to b. Its note stays until the check has passed it.
+func (bb *batchBuilder) takeRefused(c manifest.Change, b *batch) {
+	bb.l.recheckWork(c.Path).obs = bb.l.refusals.seen[c.Path]
+	b.add(c)
+}
+
+// isIdleRefusal reports whether a refused edit is still on the disk, has no work, and may be proposed.
+func (l *Loop) isIdleRefusal(p manifest.Path) bool {
+	obs := l.refusals.seen[p]
+	return obs != nil && l.works.get(p) == nil && obs.Entry.Same(l.notes.at(p).Entry) && !l.refusals.needsApproval(p, &l.readOnly)
+}
+
+// refusedEdits returns all refused edits if their next check is due, because a part of them may not pass.
+func (bb *batchBuilder) refusedEdits() batch {
+	l, r, b := bb.l, &bb.l.refusals, batch{whole: true}
+	if !l.prepareRecheck() {
+		return b
+	}
 	fitting := l.fittingRefusals()
-	idle := slices.DeleteFunc(slices.Clone(fitting), func(c manifest.Change) bool {
-		obs := l.refusals.seen[c.Path]
-		return l.works.get(c.Path) != nil || obs == nil || !obs.Entry.Same(c.New) || l.refusals.needsApproval(c.Path, &l.readOnly)
-	})
-	for _, c := range l.refusals.proposable(idle, l.view.Manifest, 0) {
-		l.recheckWork(c.Path).obs = l.refusals.seen[c.Path]
-		b.add(c)
+	idle := slices.DeleteFunc(slices.Clone(fitting), func(c manifest.Change) bool { return !l.isIdleRefusal(c.Path) })
+	for _, c := range r.proposable(idle, l.view.Manifest, 0) {
+		bb.takeRefused(c, &b)
 	}
 	l.releaseMisfits(fitting)
-	if len(b.changes) > 0 {
-		l.refusals.batch = l.send(b)
-		l.proposals.lane.batch, l.proposals.lane.full = l.refusals.batch, true
-	}
+	r.due, r.looking, r.awaited, r.overtaken = false, false, false, false
+	return b
 }
 
 // releaseMisfits makes ordinary edits of the refused ones that do not fit the log any more, for
 // example because another node has deleted their directory.
 func (l *Loop) releaseMisfits(fitting []manifest.Change) {
-	misfits := pathSet{}
-	for p := range l.refusals.seen {
-		misfits.add(p)
-	}
-	for _, c := range fitting {
-		misfits.drop(c.Path)
-	}
-	for _, p := range misfits.sorted() {
-		if l.works.get(p) == nil {
+	for _, p := range slices.SortedFunc(maps.Keys(l.refusals.seen), manifest.Compare) {
+		if !hasChange(fitting, p) && l.works.get(p) == nil {
 			l.forget(p)
 			l.lookNow(l.recheckWork(p))
 		}
 	}
+}
+
+// hasChange reports whether one of some changes in path order is about p.
+func hasChange(changes []manifest.Change, p manifest.Path) bool {
+	_, found := slices.BinarySearchFunc(changes, p, func(c manifest.Change, p manifest.Path) int { return manifest.Compare(c.Path, p) })
+	return found
 }
 
 // Unchecked lists the edits that the check has refused, as changes that the log would take. They
@@ -287,12 +306,11 @@ func (l *Loop) Unchecked() []manifest.Change {
 
 // proposedLosses returns by how many files the running proposals shrink the tree, apart from some changes in path order.
 func (l *Loop) proposedLosses(besides []manifest.Change) (lost int) {
-	byPath := func(c manifest.Change, p manifest.Path) int { return manifest.Compare(c.Path, p) }
 	l.works.each(func(w *work) bool {
 		if w.state != proposed {
 			return true
 		}
-		if _, found := slices.BinarySearchFunc(besides, w.path, byPath); !found && l.view.Manifest.Entry(w.path).IsLeaf() {
+		if !hasChange(besides, w.path) && l.view.Manifest.Entry(w.path).IsLeaf() {
 			lost++
 		}
 		if w.proposal.entry.IsLeaf() {

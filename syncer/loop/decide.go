@@ -27,7 +27,6 @@ func (l *Loop) decideReady() {
 	l.stageRemovals()
 	l.judgeDeletes()
 	l.offerBatches()
-	l.recheckRefused()
 	l.applySteps()
 }
 

@@ -257,7 +257,7 @@ type Propose struct {
 	Batch   uint64
 	Changes []manifest.Change
 	Origin  manifest.Origin
-	// Large is true for a batch beyond Config.BatchBytes, such as a first import. It may need several log entries.
+	// Large is Config.IsLarge of Changes. An executor that adds refused edits must ask again.
 	Large bool
 	// Upgrade is true if it has files of another version of the gateway.
 	Upgrade bool

@@ -97,10 +97,7 @@ func (l *Loop) offerImport() bool {
 		return true
 	}
 	im.open = false
-	if b := l.importBatch(); len(b.changes) > 0 {
-		q.lane.batch, q.lane.full = l.send(b), true
-		l.refusals.batch = q.lane.batch
-	}
+	l.sendInLane(l.importBatch())
 	return false
 }
 
@@ -138,14 +135,15 @@ func (l *Loop) judgeCopiedImport(ev Proposed, paths []manifest.Path) {
 func (im *firstImport) has(p manifest.Path) bool { return im.large || im.held || im.paths.has(p) }
 
 // importBatch returns the new paths that are queued. While the tree is empty, it adds those that the check has refused.
-func (l *Loop) importBatch() (b batch) {
+func (l *Loop) importBatch() batch {
+	b := batch{whole: true}
 	q, bb, empty := &l.proposals, batchBuilder{l: l}, l.view.Manifest.Len() == 0
 	paths := slices.Concat(slices.Collect(q.small.all()), slices.Collect(q.links.all()), q.big.sorted())
 	if len(paths) == 0 {
 		return b
 	}
-	for p, obs := range l.refusals.seen {
-		if empty && obs != nil && l.works.get(p) == nil && obs.Entry.Same(l.notes.at(p).Entry) && !l.refusals.needsApproval(p, &l.readOnly) {
+	for p := range l.refusals.seen {
+		if empty && l.isIdleRefusal(p) {
 			paths = append(paths, p)
 		}
 	}
@@ -161,8 +159,7 @@ func (l *Loop) importBatch() (b batch) {
 			bb.add(p, &b)
 			continue
 		}
-		l.recheckWork(p).obs = l.refusals.seen[p]
-		b.add(manifest.Change{Path: p, New: l.notes.at(p).Entry})
+		bb.takeRefused(manifest.Change{Path: p, New: l.notes.at(p).Entry}, &b)
 	}
 	return b
 }

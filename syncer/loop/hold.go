@@ -20,7 +20,7 @@ func (l *Loop) applyGuards(stage guardStage, w *work, f *pathFacts) bool {
 // holdUnseen applies the joiner's rule to a path that cannot be looked at now because
 // a program keeps it busy.
 func (l *Loop) holdUnseen(w *work) {
-	if _, had := l.anc.Get(w.path); had {
+	if _, had := l.anc.Get(w.path); had || l.createdLater(w.path) {
 		return
 	}
 	if l.root.refilling() {

@@ -31,6 +31,9 @@ func Backoff(first, most time.Duration, tries int) time.Duration {
 
 func (l *Loop) hinted(ev Hinted) {
 	for _, p := range ev.Paths {
+		if l.root.rejoining() && !l.works.has(p) && l.notes.at(p).Guard == "" && !l.location.sharedAt(p) {
+			l.root.appeared(p)
+		}
 		w := l.works.ensure(p)
 		if ev.Witnessed {
 			w.witnessed()

@@ -16,7 +16,7 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 		l.finish(w)
 		return
 	}
-	if l.root.refilling() && l.root.joiner() && f.ancestor.Entry.Absent() {
+	if l.root.refilling() && l.root.joinsWith(f.ancestor) && !l.createdLater(w.path) {
 		l.rulings[w.path] = Restore // kept until it succeeds, for this path alone
 	}
 	if l.rulings[w.path] == Restore {
@@ -164,9 +164,17 @@ func (l *Loop) wantDir(dir manifest.Path) bool {
 // batch is proposed at a time. A big file has a batch of its own. The old name of a file
 // goes in the batch that has the new one.
 func (l *Loop) offerBatches() {
-	if l.offerImport() {
-		return
+	bb := batchBuilder{l: l}
+	if l.refusals.overtaken {
+		l.sendInLane(bb.refusedEdits())
 	}
+	if !l.offerImport() {
+		l.offerQueued()
+	}
+	l.sendInLane(bb.refusedEdits())
+}
+
+func (l *Loop) offerQueued() {
 	small := l.proposals.laneFree(l.view.Revision) && l.proposals.hasSmall()
 	if !small && len(l.proposals.big) == 0 {
 		return
@@ -178,6 +186,18 @@ func (l *Loop) offerBatches() {
 	bb.bigFiles()
 	if small {
 		bb.smallChanges()
+	}
+}
+
+// sendInLane proposes a batch, unless it is empty. Further small changes wait for its answer.
+func (l *Loop) sendInLane(b batch) {
+	if len(b.changes) == 0 {
+		return
+	}
+	lane := &l.proposals.lane
+	lane.batch, lane.full = l.send(b), b.whole || b.full(l.cfg)
+	if b.whole {
+		l.refusals.batch = lane.batch
 	}
 }
 
@@ -194,10 +214,9 @@ func (l *Loop) send(b batch) uint64 {
 		l.enter(w, proposed)
 		w.again, w.proposal.entry, w.proposal.answered, w.proposal.sinceEvent = false, &c.New, false, true
 	}
-	large := b.bytes > l.cfg.BatchBytes+l.cfg.BatchBytes/4 // an ordinary batch exceeds its bound by one change
 	l.emit(Propose{
-		Batch: id, Changes: b.changes, Origin: l.location.origin(), Begun: l.root.begun, AsOf: l.view.Revision, Large: large,
-		Upgrade: l.upgrades(b.changes),
+		Batch: id, Changes: b.changes, Origin: l.location.origin(), Begun: l.root.begun, AsOf: l.view.Revision,
+		Large: l.cfg.IsLarge(b.changes), Upgrade: l.upgrades(b.changes),
 	})
 	return id
 }
@@ -222,7 +241,7 @@ func (l *Loop) proposed(ev Proposed) {
 			continue
 		}
 		if ev.Unchecked != "" {
-			l.refusedByCheck(w, ev.Unchecked)
+			l.holdProposal(w, Note{Guard: GuardCheck, Why: l.refusalReason(w, ev.Unchecked)})
 			continue
 		}
 		if ev.Err != nil {

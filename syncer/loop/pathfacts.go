@@ -67,7 +67,7 @@ func (l *Loop) facts(w *work) pathFacts {
 		sides: l.sides(w), look: w.obs, note: l.notes.at(p), ruling: l.rulings[p],
 		dirToPropose: w.proposal.asParent, pathEdits: l.readOnly.modeFor(w), repairFutile: l.repairs.futile(p, l.now),
 		unreadAbove: l.notes.unreadAbove(p), treeEdits: l.cfg.Edits,
-		holdsUnknown: l.root.joiner() && (!l.cfg.Adopt || l.readOnly.closed()),
+		holdsUnknown: l.root.joiner() && (!l.cfg.Adopt || l.readOnly.closed()) && !l.createdLater(p),
 		recordsLost:  l.root.recovering() && !l.root.refilling(),
 		takenOver:    l.root.takenOver, mountsKnown: l.progress.mountsKnown,
 	}

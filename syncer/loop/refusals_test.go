@@ -75,7 +75,7 @@ func TestRefusedEditThatJoinsABatchIsOwnAfterAReboot(t *testing.T) {
 		w := b.loop.works.ensure(key.Path)
 		if refusedInThisRun {
 			w.obs, w.proposal.entry, w.state = &key, &key.Entry, proposed
-			b.loop.refusedByCheck(w, "wrong")
+			b.loop.holdProposal(w, Note{Guard: GuardCheck, Why: "wrong"})
 			w.proposal.entry = nil
 		}
 		c := manifest.Commit{Revision: 2, ID: manifest.ChangesetID{Node: "me"}, Origin: b.loop.location.origin()}
@@ -83,5 +83,67 @@ func TestRefusedEditThatJoinsABatchIsOwnAfterAReboot(t *testing.T) {
 		if own := w.own(Ancestor{}, manifest.Node{Revision: 2}); own != refusedInThisRun {
 			t.Errorf("refused in this run: %v, own: %v", refusedInThisRun, own)
 		}
+	}
+}
+
+// refuseAll lets the check refuse each batch, and calls sent before that.
+func (b *bulk) refuseAll(sent func(Propose), events ...Event) {
+	for b.todo = events; len(b.todo) > 0; b.todo = b.todo[1:] {
+		for _, e := range b.loop.Handle(b.now, b.todo[0]) {
+			if batch, ok := e.(Propose); ok {
+				sent(batch)
+				b.todo = append(b.todo, Proposed{Batch: batch.Batch, Unchecked: "wrong"})
+			} else {
+				b.answer(e)
+			}
+		}
+	}
+}
+
+func TestManyRefusedEditsCostLinearWork(t *testing.T) {
+	const edits = 10_000
+	b, checked := withFolder(2), 0
+	b.refuseAll(func(e Propose) { checked += len(e.Changes) + len(b.loop.Unchecked()) }, Hinted{Paths: manyPaths(edits)})
+	if len(b.loop.Unchecked()) != edits || checked > 6*edits {
+		t.Errorf("the checks have seen %d changes for %d refused edits", checked, len(b.loop.Unchecked()))
+	}
+}
+
+func TestWaitIncludesTheRecheckBesideABusyWriter(t *testing.T) {
+	b := withFolder(2)
+	b.refuseAll(func(Propose) {}, Hinted{Paths: []manifest.Path{"a.key"}})
+	var mark uint32
+	writes, rechecked := manyPaths(20), false
+	b.sent = func(e Propose) {
+		switch {
+		case hasChange(e.Changes, "a.key"):
+			rechecked = len(writes) > 0
+		case rechecked || len(writes) == 0:
+		default:
+			if mark == 0 {
+				b.loop.refusals.scanned(b.loop.LastMark())
+				mark = b.loop.Mark()
+			}
+			if b.loop.Unsettled(mark) == 0 || b.loop.Unfinished([]manifest.Path{"a.key"}).Path == "" {
+				t.Error("the wait ends before the check")
+			}
+			b.todo, writes = append(b.todo, Hinted{Paths: writes[:1]}), writes[1:]
+		}
+	}
+	if b.run(Hinted{Paths: []manifest.Path{"b.xml"}}); !rechecked || b.loop.Unsettled(mark) > 0 {
+		t.Errorf("checked while the writer ran: %v, unsettled: %d", rechecked, b.loop.Unsettled(mark))
+	}
+}
+
+func TestPassedEditPreventsNoReload(t *testing.T) {
+	b := withFolder(2)
+	b.refuseAll(func(Propose) {}, Hinted{Paths: []manifest.Path{"a.key", "b.key"}})
+	for i, want := range []manifest.Path{"a.key", "b.key", ""} {
+		if b.run(Passed{Changes: b.loop.Unchecked()[:i]}); b.loop.Placement().Refused != want {
+			t.Errorf("after %d have passed, %q is refused", i, b.loop.Placement().Refused)
+		}
+	}
+	if b.refuseAll(func(Propose) {}, CheckAgain{}); b.loop.Placement().Refused != "a.key" {
+		t.Error("a new refusal does not count")
 	}
 }

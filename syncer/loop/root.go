@@ -102,10 +102,15 @@ func (l *Loop) HasRoot() bool { return !l.root.lost() }
 func (l *Loop) scanEnded(unread []Trouble) {
 	l.root.scanned(unread)
 	l.gap.open = false
-	l.refusals.due, l.refusals.awaited = true, true
+	l.refusals.scanned(l.works.mark)
 	l.readOnly.mark(l.works, unread)
 	l.root.markStart(l.works, l.rulings)
 	l.readyAll()
+}
+
+// createdLater reports whether a path is an edit although the root still rejoins, which lasts until a leader answers.
+func (l *Loop) createdLater(p manifest.Path) bool {
+	return l.root.later.has(p) && (p.Dir() == "" || l.view.Manifest.Entry(p.Dir()).IsDir() || l.createdLater(p.Dir()))
 }
 
 // endJoining ends the join once every file on the disk has been looked at and decided.

@@ -75,13 +75,14 @@ type rootState struct {
 
 	begun      *manifest.Revision // the view that a joiner of this run was compared with first
 	begunSaved bool               // State.Begun: an earlier run has saved that revision
+	later      pathSet            // rejoining: the paths that have appeared after a complete scan
 	joinedMark uint32             // see markJoined; 0: none yet
 
 	invalidTransition string // see Loop.InvalidTransition
 }
 
 func newRootState(cfg Config, st State) rootState {
-	r := rootState{begunSaved: st.Begun}
+	r := rootState{begunSaved: st.Begun, later: pathSet{}}
 	if st.Joiner {
 		r.phase = joinPhase(st.Lost, st.Aside)
 	}
@@ -136,6 +137,13 @@ func (r *rootState) pause(paused bool) { r.paused = paused }
 // scanned records a complete scan.
 func (r *rootState) scanned(unread []Trouble) { r.scan, r.unread = scanCurrent, unread }
 
+// appeared records a path that the loop did not know.
+func (r *rootState) appeared(p manifest.Path) {
+	if r.usable() && len(r.unread) == 0 {
+		r.later.add(p)
+	}
+}
+
 // lose records that the root is missing or is not this tree's.
 func (r *rootState) lose(why string) {
 	r.lostWhy = why
@@ -166,6 +174,7 @@ func (r *rootState) replace(earlierIncarnation bool) {
 	r.enter(joinPhase(r.recovering(), earlierIncarnation))
 	r.lostWhy, r.scan, r.replaced = "", neverScanned, true
 	r.begun, r.begunSaved, r.takenOver = nil, false, false
+	clear(r.later)
 	if r.start == startRestoring {
 		r.start = startUnscanned
 	}

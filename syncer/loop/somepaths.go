@@ -12,6 +12,13 @@ func (l *Loop) Unfinished(paths []manifest.Path) (found Trouble) {
 	if !l.mayAct() || l.root.phase != member {
 		return Trouble{paths[0], "the tree has not been compared with the cluster yet"}
 	}
+	if l.awaitsRecheck(l.works.mark + 1) {
+		for p := range l.refusals.seen {
+			if slices.Contains(paths, p) || slices.ContainsFunc(paths, p.Under) {
+				return Trouble{p, "it is checked again"}
+			}
+		}
+	}
 	l.works.each(func(w *work) bool {
 		below := func(dir manifest.Path) bool { return w.path.Under(dir) }
 		if slices.Contains(paths, w.path) || slices.ContainsFunc(paths, below) && (w.count().awaited || w.news.pending > 0) {

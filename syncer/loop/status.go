@@ -148,8 +148,11 @@ func (l *Loop) LastMark() uint32 { return l.works.mark }
 
 // Unsettled counts the works from before a mark that an operator waits for. A work
 // counts until it has come to rest, or until an entry that was seen after the mark was
-// proposed. Busy and held paths do not count.
+// proposed. Busy and held paths do not count, but the check of refused edits after a scan does.
 func (l *Loop) Unsettled(mark uint32) (n int) {
+	if l.awaitsRecheck(mark) {
+		n++
+	}
 	for since, works := range l.works.counted().awaited {
 		if since < mark {
 			n += works
