@@ -16,9 +16,6 @@ type knownFailure struct {
 // knownFailures is the one list of them. Move the script to testdata when its fault is fixed.
 func knownFailures() []knownFailure {
 	return []knownFailure{
-		{"wait-after-a-take-back", []rule{ruleRuns}, []fact{authorFirst, itIsEdit, itIsGone, harmWritten}},
-		{"wait-for-a-lost-conflict", []rule{ruleRuns}, []fact{itConflicts, itIsReplaced}},
-		{"approve-reports-a-failure", []rule{ruleApprove}, []fact{authorFirst}},
 		{"innocent-change-taken-back", []rule{ruleInnocent}, []fact{authorFirst, harmWritten}},
 		{"typo-takes-back-an-earlier-change", []rule{ruleInnocent}, []fact{authorFirst, typoWritten}},
 		{"bad-edit-of-a-lone-gateway", []rule{ruleBad}, []fact{authorFirst, onlyOnAuthor}},

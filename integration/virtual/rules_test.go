@@ -139,16 +139,24 @@ func (o *oracle) takeEdits(n *vcluster.Node) (edits []*write) {
 	return edits
 }
 
-// awaitedEdits returns the edits for which a `wait` that begins now vouches. Without paths, it ignores a conflict that is over.
-func (o *oracle) awaitedEdits(n *vcluster.Node, paths []string) []*write {
+// awaitedEdits notes the start of a `wait`. Its result returns the edits for which that command vouches with some output.
+// Without paths, it ignores a conflict that is over. It may also just mention a joiner's file, and an edit that was gone
+// before, unless that is the node's last one and a trial has taken it back.
+func (o *oracle) awaitedEdits(n *vcluster.Node, paths []string) func(output string) []*write {
 	edits, files := o.takeEdits(n), n.Files()
-	defer o.lock()()
-	return slices.DeleteFunc(edits, func(w *write) bool {
-		if len(paths) > 0 {
-			return !slices.Contains(paths, w.file)
-		}
-		return files[w.file] != w.content && o.ledger.conflicts(w)
-	})
+	return func(output string) []*write {
+		defer o.lock()()
+		return slices.DeleteFunc(edits, func(w *write) bool {
+			if len(paths) > 0 {
+				return !slices.Contains(paths, w.file)
+			}
+			_, path, _ := strings.Cut(w.file, "/")
+			gone, mentioned := files[w.file] != w.content, strings.Contains(output, path)
+			followed := len(o.ledger.where(func(v *write) bool { return v.node == n && v.at.After(w.at) && !v.isBad() })) > 0
+			mustFail := strings.Contains(output, path+" was taken back") && !followed
+			return gone && o.ledger.conflicts(w) || mentioned && !mustFail && (gone || o.excuse(limitJoiner, w.beforeJoin))
+		})
+	}
 }
 
 // acknowledge notes that a command has exited with 0 for some writes. Those of the gateways that were live meanwhile must run them.

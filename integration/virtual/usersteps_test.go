@@ -82,10 +82,14 @@ func (s *session) command(args []string) error {
 	case slices.ContainsFunc(args, func(arg string) bool { return arg == "--dry-run" || arg == "--revision" || arg == "--tree" }):
 	case args[0] == "wait":
 		edits := s.oracle.awaitedEdits(s.node, named)
-		judge = onSuccess(func() { s.oracle.acknowledge(edits, begun, s.Gateways()) })
+		judge = onSuccess(func() { s.oracle.acknowledge(edits(s.output), begun, s.Gateways()) })
 	case args[0] == "lock":
 		s.oracle.takeEdits(s.node)
-		judge = onSuccess(func() { s.oracle.acknowledge(s.oracle.takeEdits(s.node), begun, own) })
+		judge = func(code int) {
+			if edits := s.oracle.takeEdits(s.node); code == 0 {
+				s.oracle.acknowledge(edits, begun, own)
+			}
+		}
 	case args[0] == "resync":
 		judge = onSuccess(func() { s.oracle.resynced(s.node, begun) })
 	case args[0] == "recover":

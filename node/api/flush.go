@@ -45,13 +45,7 @@ func (s *localService) flushMembers(ctx context.Context, open []*trees.Tree) (ma
 		}
 	}
 	unasked := map[string]string{}
-	for _, r := range askMembers(ctx, s, others, question[*pb.FlushResponse]{
-		timeout: flushTimeout,
-		routed:  func(ctx context.Context, c pb.LocalClient) (*pb.FlushResponse, error) { return c.Flush(ctx, req) },
-		direct: func(ctx context.Context, conn grpc.ClientConnInterface) (*pb.FlushResponse, error) {
-			return pb.NewClusterClient(conn).Flush(ctx, req)
-		},
-	}) {
+	for _, r := range askMembers(ctx, s, others, flushQuestion(req, flushTimeout)) {
 		switch r.outcome {
 		case memberAnswered:
 		case memberOffline, memberUnreachable:
@@ -63,6 +57,43 @@ func (s *localService) flushMembers(ctx context.Context, open []*trees.Tree) (ma
 		}
 	}
 	return unasked, nil
+}
+
+func flushQuestion(req *pb.FlushRequest, timeout time.Duration) question[*pb.FlushResponse] {
+	return question[*pb.FlushResponse]{
+		timeout: timeout,
+		routed:  func(ctx context.Context, c pb.LocalClient) (*pb.FlushResponse, error) { return c.Flush(ctx, req) },
+		direct: func(ctx context.Context, conn grpc.ClientConnInterface) (*pb.FlushResponse, error) {
+			return pb.NewClusterClient(conn).Flush(ctx, req)
+		},
+	}
+}
+
+// lookAgain has this node, and each member that refuses something in a tree ("": in any), run its check again. It takes at most
+// half of the remaining time. If it fails, the command reports the last result.
+func (s *localService) lookAgain(ctx context.Context, tree string) {
+	timeout := commandTimeout
+	if end, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(end)/2)
+	}
+	q := flushQuestion(&pb.FlushRequest{Trees: treeNames(s.cfg.Log, tree)}, timeout)
+	q.self = func(ctx context.Context) (*pb.FlushResponse, error) {
+		recheck(ctx, s.cfg.Trees.All())
+		return &pb.FlushResponse{}, nil
+	}
+	refuses := func(t *pb.TreeState) bool {
+		return (tree == "" || t.GetName() == tree) && (holdsChanges(t) || t.GetHealth().GetRefused() > 0)
+	}
+	askMembers(ctx, s, slices.DeleteFunc(slices.Clone(s.cfg.Log.Members()), func(m cluster.Member) bool {
+		return m.ID != s.cfg.Self && !slices.ContainsFunc(s.treesOf(m.ID), refuses)
+	}), q)
+}
+
+// recheck looks at the files of reload_on, and checks refused revisions again. Refused edits are checked after each scan.
+func recheck(ctx context.Context, list []*trees.Tree) {
+	for _, t := range list {
+		_ = t.Release.Recheck(ctx) // the tree also does it at intervals
+	}
 }
 
 // hasNewerLog reports whether a call has failed because this node was restored, or the cluster was recovered without it.
@@ -93,6 +124,7 @@ func flush(ctx context.Context, log interface{ Barrier(context.Context) error },
 		return err
 	}
 	open, _ := set.Ready(ctx, names) // this node need not have all of them
+	recheck(ctx, open)
 	for _, t := range open {
 		if t.Release.Deployment() == nil && trees.GateObstacle(t.Release) == nil {
 			failed = errors.Join(failed, t.Syncer.Flush(ctx))

@@ -133,7 +133,8 @@ func (s *localService) decide(
 		}
 	}
 	if verb == loop.Approve && r.ruled > 0 {
-		r.dropRefused(ctx, trees, paths)
+		s.lookAgain(ctx, tree)
+		hints = append(hints, r.dropRefused(ctx, trees, paths)...)
 	}
 	if verb == loop.Restore && r.ruled > 0 && len(r.failed) == 0 {
 		awaitRestored(ctx, trees)
@@ -212,28 +213,29 @@ func awaitFiles(ctx context.Context, t *trees.Tree) error {
 }
 
 // dropRefused waits until the check has judged approved paths (none: all), and counts those that it
-// refuses as failures. An approval does not overrule the check.
-func (r *decisionResult) dropRefused(ctx context.Context, list []*trees.Tree, paths []manifest.Path) {
-	for _, t := range list {
-		if !t.Release.Checks() {
-			continue
-		}
-		settling, cancel := context.WithTimeout(ctx, rescanTimeout)
+// refuses as failures. An approval does not overrule the check. It returns hints about paths that only wait.
+func (r *decisionResult) dropRefused(ctx context.Context, list []*trees.Tree, paths []manifest.Path) (hints []string) {
+	list = slices.DeleteFunc(slices.Clone(list), func(t *trees.Tree) bool { return !t.Release.Checks() })
+	settling, cancel := context.WithTimeout(ctx, rescanTimeout)
+	defer cancel()
+	for _, t := range slices.Concat(list, list[:max(len(list)-1, 0)]) { // the change of a later tree may end a refusal
 		_ = t.Syncer.Settle(settling) // edits that are still on their way are not refused so far
-		cancel()
-		st, err := t.Syncer.Status(ctx)
-		if err != nil {
-			continue
-		}
-		refused := slices.DeleteFunc(slices.Clone(st.Loop.Noted[loop.GuardCheck]), func(p manifest.Path) bool {
+	}
+	for _, t := range list {
+		st, _ := t.Syncer.LoopStatus(ctx) // a tree that does not answer has refused nothing so far
+		held := slices.DeleteFunc(slices.Clone(st.Noted[loop.GuardCheck]), func(p manifest.Path) bool {
 			return len(paths) > 0 && !history.Within(p, paths)
 		})
+		refused := slices.DeleteFunc(slices.Clone(held), func(p manifest.Path) bool { return st.Notes[p].Reason().Cause != repair.ByGuard })
 		if len(refused) > 0 {
 			r.ruled = max(0, r.ruled-len(refused))
 			r.failed = append(r.failed, fmt.Sprintf("tree %s: the check refuses %q (%s): correct it, or run `gatesync restore PATH`",
-				t.Config.Name, refused[0], st.Loop.Notes[refused[0]].Why))
+				t.Config.Name, refused[0], st.Notes[refused[0]].Why))
+		} else if len(held) > 0 {
+			hints = append(hints, fmt.Sprintf("tree %s: %q %s; `gatesync wait` reports the result", t.Config.Name, held[0], st.Notes[held[0]].Why))
 		}
 	}
+	return hints
 }
 
 // Conflicts lists, restores or drops the edits that were saved as conflicts.

@@ -185,18 +185,11 @@ func (s *localService) commitEdits(ctx context.Context) error {
 }
 
 func (s *localService) commitTreeEdits(ctx context.Context, t *trees.Tree) error {
-	obstacle := func(ctx context.Context) *pb.Obstacle { return settleObstacle(ctx, s.cfg.Log, t) }
-	if err := untilObstacle(ctx, obstacle, t.Settle); err != nil {
-		if why := unfinished(ctx, t); why != "" && !isObstacle(err) {
-			return errors.New(why)
-		}
-		return err
-	}
-	st, err := t.Syncer.Status(ctx)
+	st, err := s.settle(ctx, t)
 	if err != nil {
 		return err
 	}
-	if _, what := trees.Waiting(st.Loop); what != "" {
+	if _, what := trees.Waiting(st); what != "" {
 		return fmt.Errorf("a decision is needed: %s (see `gatesync held`)", what)
 	}
 	return nil

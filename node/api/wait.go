@@ -12,9 +12,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/policy/lostedit"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -25,90 +28,126 @@ func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitR
 	if s.cfg.Idle {
 		return nil, errIdle
 	}
-	if req.GetRolloutOnly() {
-		rev := manifest.Revision(req.GetRevision())
-		return waitResponse(rev, nil, s.waitRolloutSteps(ctx, req.GetTree(), rev, time.Duration(req.GetTimeoutNs()))), ctx.Err()
+	paths, err := parsePaths(req.GetPaths())
+	if err != nil {
+		return nil, err
 	}
-	asked := ctx
-	ctx, cancel := ctx, context.CancelFunc(func() {})
-	if req.GetTimeoutNs() > 0 {
-		ctx, cancel = context.WithTimeout(ctx, time.Duration(req.GetTimeoutNs()))
-	}
-	defer cancel()
-	ask := func(ctx context.Context) (*pb.WaitResponse, error) { return s.waitRevision(asked, ctx, req) }
-	var res *pb.WaitResponse
-	var err error
-	if req.GetRevision() == 0 { // the newest revision depends on what the guards decide
-		res, err = untilPaired(ctx, func(ctx context.Context) (*pb.WaitResponse, error) {
-			return untilJudged(ctx, func(ctx context.Context) holds { return s.holds(ctx, req.GetOnly()) }, ask)
-		})
-	} else {
-		res, err = ask(ctx)
-	}
-	if err == nil && req.GetTargets() && !res.GetEarly() {
-		s.waitTargets(ctx, manifest.Revision(res.GetRevision()), res)
+	w := &waiter{localService: s, req: req, command: lostedit.Command{
+		Node: string(s.cfg.Self), Begun: req.GetBegunNs(), Revision: s.cfg.Log.Revision(), Paths: paths, OnlyNew: req.GetOnlyNew(),
+	}}
+	res, err := w.run(ctx)
+	if err == nil && ctx.Err() == nil && req.GetBegunNs() != 0 {
+		err = w.report(res)
 	}
 	return res, err
 }
 
-// waitRevision waits for the members until ctx ends. It asks for the states of late ones until asked ends.
-func (s *localService) waitRevision(asked, ctx context.Context, req *pb.WaitRequest) (*pb.WaitResponse, error) {
-	rev := manifest.Revision(req.GetRevision())
-	if rev == 0 {
-		var err error
-		if len(req.GetPaths()) > 0 {
-			rev, err = s.newestOfPaths(ctx, req)
-		} else {
-			rev, err = s.newest(ctx, req)
-		}
-		if err != nil {
-			return nil, s.explain(err)
-		}
-	} else if err := s.knowMembers(ctx); err != nil {
-		return nil, s.explain(err)
+// run waits until the request's timeout. It asks for the states of late members until asked ends.
+func (w *waiter) run(asked context.Context) (*pb.WaitResponse, error) {
+	ctx, cancel := asked, context.CancelFunc(func() {})
+	if w.req.GetTimeoutNs() > 0 && !w.req.GetRolloutOnly() {
+		ctx, cancel = context.WithTimeout(ctx, time.Duration(w.req.GetTimeoutNs()))
 	}
-	answers, rollout := s.waitMembers(ctx, rev, req)
-	s.addStates(asked, answers)
-	for _, a := range answers {
-		if want := appliedRequest(rev, req); limited(want) {
-			a.trees, a.tree = ofTree(a.trees, want), "" // all that is left matters
-		}
+	defer cancel()
+	if w.req.GetRecheck() {
+		w.lookAgain(ctx, w.req.GetTree())
 	}
-	res := waitResponse(rev, answers, rollout)
-	if (len(res.GetLate()) > 0 || rollout != nil) && !s.cfg.Log.Quorum() {
-		return nil, s.noQuorum()
+	res, err := w.rounds(asked, ctx)
+	if err != nil {
+		return nil, err
+	}
+	if w.req.GetTargets() && !res.GetEarly() {
+		w.waitTargets(ctx, manifest.Revision(res.GetRevision()), res)
 	}
 	return res, nil
 }
 
+// round waits once for all members. The revision 0 is the newest.
+func (w *waiter) round(asked, ctx context.Context, rev manifest.Revision) (_ *pb.WaitResponse, err error) {
+	w.settled = map[string]*loop.Status{}
+	switch {
+	case w.req.GetRolloutOnly():
+		return waitResponse(rev, nil, w.waitRolloutSteps(ctx, w.req.GetTree(), rev, time.Duration(w.req.GetTimeoutNs()))), ctx.Err()
+	case rev != 0:
+		err = w.knowMembers(ctx)
+	case len(w.command.Paths) > 0:
+		rev, err = w.newestOfPaths(ctx)
+	default:
+		rev, err = w.newest(ctx)
+	}
+	if err != nil {
+		return nil, w.explain(err)
+	}
+	var rollout error
+	w.answers, rollout = w.waitMembers(ctx, rev, w.req)
+	w.addStates(asked, w.answers)
+	for _, a := range w.answers {
+		if want := appliedRequest(rev, w.req); limited(want) {
+			a.trees, a.tree = ofTree(a.trees, want), "" // all that is left matters
+		}
+	}
+	res := waitResponse(rev, w.answers, rollout)
+	if (len(res.GetLate()) > 0 || rollout != nil) && !w.cfg.Log.Quorum() {
+		return nil, w.noQuorum()
+	}
+	res.WithoutHooks = w.withoutHooks(res)
+	return res, nil
+}
+
+// withoutHooks names the trees for which no gateway was asked.
+func (w *waiter) withoutHooks(res *pb.WaitResponse) (names []string) {
+	for _, t := range w.concerned(w.cfg.Trees.All()) {
+		if !t.Release.HasHooks() && !slices.ContainsFunc(res.GetHooks(), func(h *pb.NodeHooks) bool { return h.GetTree() == t.Config.Name }) {
+			names = append(names, t.Config.Name)
+		}
+	}
+	return names
+}
+
+// concerns reports whether the edits of a tree matter.
+func (w *waiter) concerns(tree string) bool {
+	return !limited(appliedRequest(0, w.req)) || tree == w.req.GetTree()
+}
+
+func (w *waiter) concerned(list []*trees.Tree) []*trees.Tree {
+	return slices.DeleteFunc(list, func(t *trees.Tree) bool { return !w.concerns(t.Config.Name) })
+}
+
 // newest waits until the edits on this node are committed, and returns the newest revision of the
 // cluster. Edits in a tree whose root is lost are held, and not waited for.
-func (s *localService) newest(ctx context.Context, req *pb.WaitRequest) (manifest.Revision, error) {
-	open, _ := s.cfg.Trees.Ready(ctx, nil) // the others are waited for with the rest of this node
+func (w *waiter) newest(ctx context.Context) (manifest.Revision, error) {
+	open, _ := w.cfg.Trees.Ready(ctx, nil) // the others get another round
 	g, gctx := errgroup.WithContext(ctx)
-	for _, t := range open {
-		if req.GetOnlyTree() && t.Config.Name != req.GetTree() {
-			continue
-		}
-		g.Go(func() error {
-			find := func(ctx context.Context) *pb.Obstacle { return settleObstacle(ctx, s.cfg.Log, t) }
-			err := untilObstacle(gctx, find, t.Settle)
-			if err == nil || errors.Is(err, worktree.ErrRootLost) {
-				return nil
+	for _, t := range w.concerned(open) {
+		st := &loop.Status{}
+		w.settled[t.Config.Name] = st
+		g.Go(func() (err error) {
+			if *st, err = w.settle(gctx, t); err != nil {
+				return fmt.Errorf("tree %s: %w", t.Config.Name, err)
 			}
-			if why := unfinished(ctx, t); why != "" && !isObstacle(err) {
-				err = fmt.Errorf("%s: %w", why, err)
-			}
-			return fmt.Errorf("tree %s: %w", t.Config.Name, err)
+			return nil
 		})
 	}
 	if err := g.Wait(); err != nil {
 		return 0, err
 	}
-	if err := s.cfg.Log.Barrier(ctx); err != nil {
-		return 0, err
-	}
-	return s.cfg.Log.Revision(), nil
+	err := w.cfg.Log.Barrier(ctx)
+	return w.cfg.Log.Revision(), err
+}
+
+// settle waits until the edits of a tree are committed or held, and returns its state at that time.
+func (s *localService) settle(ctx context.Context, t *trees.Tree) (st loop.Status, err error) {
+	err = t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error {
+		find := func(ctx context.Context) *pb.Obstacle { return settleObstacle(ctx, s.cfg.Log, t) }
+		err := untilObstacle(ctx, find, t.Syncer.Settle)
+		if err == nil || errors.Is(err, worktree.ErrRootLost) {
+			st, err = t.Syncer.LoopStatus(ctx)
+		} else if why := unfinished(ctx, t); why != "" && !isObstacle(err) {
+			err = fmt.Errorf("%s: %w", why, err)
+		}
+		return err
+	})
+	return st, err
 }
 
 // knowMembers waits until this node has read the members from its log, which takes a moment
@@ -134,7 +173,7 @@ var (
 )
 
 // waitMembers waits for all members at the same time, and for the rollouts of the revision. The
-// error says why these have not ended well. A wait for some members ignores rollouts.
+// error says why these have not ended well. A wait for some members ignores rollouts, except that of `lock`.
 func (s *localService) waitMembers(
 	ctx context.Context, rev manifest.Revision, req *pb.WaitRequest,
 ) (answers []*memberAnswer, rollout error) {
@@ -156,7 +195,7 @@ func (s *localService) waitMembers(
 			})
 		})
 	}
-	if len(req.GetOnly()) == 0 {
+	if len(req.GetOnly()) == 0 || req.GetOnlyNew() {
 		if rollout = waitRollouts(ctx, s.cfg.Log, req.GetTree(), rev); isObstacle(rollout) {
 			cancel(rollout)
 		}

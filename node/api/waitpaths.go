@@ -15,16 +15,14 @@ import (
 )
 
 // newestOfPaths waits until this node's edits of some paths are committed, and returns a revision that has their newest state.
-func (s *localService) newestOfPaths(ctx context.Context, req *pb.WaitRequest) (rev manifest.Revision, err error) {
-	paths, err := parsePaths(req.GetPaths())
-	if err != nil {
-		return 0, err
-	}
-	t, err := s.cfg.Trees.Await(ctx, req.GetTree())
+func (w *waiter) newestOfPaths(ctx context.Context) (rev manifest.Revision, err error) {
+	paths := w.command.Paths
+	t, err := w.cfg.Trees.Await(ctx, w.req.GetTree())
 	if err != nil {
 		return 0, err
 	}
 	var st loop.Status
+	w.settled[t.Config.Name] = &st
 	err = t.Follow(ctx, func(ctx context.Context, t *trees.Tree) (err error) {
 		if err = t.Syncer.WaitPaths(ctx, paths, 0, true); err == nil {
 			st, err = t.Syncer.LoopStatus(ctx)
@@ -34,10 +32,10 @@ func (s *localService) newestOfPaths(ctx context.Context, req *pb.WaitRequest) (
 	if err != nil {
 		return 0, err
 	}
-	if err := s.cfg.Log.Barrier(ctx); err != nil {
+	if err := w.cfg.Log.Barrier(ctx); err != nil {
 		return 0, err
 	}
-	view, _ := s.cfg.Log.View(req.GetTree())
+	view, _ := w.cfg.Log.View(w.req.GetTree())
 	for _, p := range paths {
 		if err := behindLink(p, view.Manifest, st.LocalLinks); err != nil {
 			return 0, err
@@ -67,12 +65,9 @@ func behindLink(p manifest.Path, committed *manifest.Manifest, local map[manifes
 	return nil
 }
 
-// appliedPaths waits until this node's gateway has some paths as of a revision. It returns the state of their tree,
+// appliedPaths waits until this node's gateway has some paths, or their whole tree, as of a revision. It returns the state of their tree,
 // without the holds of other paths.
 func appliedPaths(ctx context.Context, set *trees.Set, req *pb.AppliedRequest) ([]*pb.TreeState, error) {
-	if len(req.GetPaths()) == 0 {
-		return appliedTree(ctx, set, req)
-	}
 	paths, err := parsePaths(req.GetPaths())
 	if err != nil || len(ofTree(set.States(), req)) == 0 {
 		return nil, err
@@ -80,6 +75,12 @@ func appliedPaths(ctx context.Context, set *trees.Set, req *pb.AppliedRequest) (
 	t, err := set.Await(ctx, req.GetTree())
 	if err != nil {
 		return nil, err
+	}
+	if len(paths) == 0 {
+		if err := t.WaitLoaded(ctx, manifest.Revision(req.GetRevision())); err != nil {
+			return nil, err
+		}
+		return ofTree(set.FreshStates(ctx), req), nil
 	}
 	needsHooks := slices.ContainsFunc(paths, func(p manifest.Path) bool { return !tempname.IsChallenge(p) })
 	var st loop.Status
@@ -98,44 +99,34 @@ func appliedPaths(ctx context.Context, set *trees.Set, req *pb.AppliedRequest) (
 	}
 	states := ofTree(set.FreshStates(ctx), req)
 	for _, state := range states {
-		if state.Gateway != nil {
-			state.Gateway.Held = 0
-		}
-		if state.HeldWhat = heldAmong(st, paths); !needsHooks {
+		if keepHoldsOf(state, st, paths); !needsHooks {
 			state.Failed, state.Hooks, state.Gateway = "", nil, nil
 		}
 	}
 	return states, nil
 }
 
-// heldAmong describes a held path at, below or above one of these, or returns "".
-func heldAmong(st loop.Status, paths []manifest.Path) string {
+// keepHoldsOf limits the state of a tree to the holds at, below or above some paths.
+func keepHoldsOf(state *pb.TreeState, st loop.Status, paths []manifest.Path) {
+	if state.HeldWhat, state.HeldHalves = "", 0; state.Gateway != nil {
+		state.Gateway.Held = 0
+	}
 	for p, n := range st.Notes {
 		below := func(q manifest.Path) bool { return q.Under(p) }
 		if n.Guard != loop.GuardLeft && (history.Within(p, paths) || slices.ContainsFunc(paths, below)) {
-			return fmt.Sprintf("%q (%s)", p, repair.Label(string(n.Guard), n.Why))
+			state.HeldWhat = fmt.Sprintf("%q (%s)", p, repair.Label(string(n.Guard), n.Why))
+			if n.Reason().IsHalf() {
+				state.HeldHalves++
+			}
 		}
 	}
-	return ""
-}
-
-// appliedTree is appliedPaths for a whole tree.
-func appliedTree(ctx context.Context, set *trees.Set, req *pb.AppliedRequest) ([]*pb.TreeState, error) {
-	t, err := set.Await(ctx, req.GetTree())
-	if err == nil {
-		err = t.WaitLoaded(ctx, manifest.Revision(req.GetRevision()))
-	} else if len(ofTree(set.States(), req)) == 0 { // this node does not have the tree
-		return nil, ctx.Err()
-	}
-	if err != nil {
-		return nil, err
-	}
-	return ofTree(set.FreshStates(ctx), req), nil
 }
 
 // appliedRequest returns what a wait asks of each member.
 func appliedRequest(rev manifest.Revision, req *pb.WaitRequest) *pb.AppliedRequest {
-	return &pb.AppliedRequest{Revision: uint64(rev), Tree: req.GetTree(), Paths: req.GetPaths(), OnlyTree: req.GetOnlyTree()}
+	return &pb.AppliedRequest{
+		Revision: uint64(rev), Tree: req.GetTree(), Paths: req.GetPaths(), OnlyTree: req.GetOnlyTree(), Recheck: req.GetRecheck(),
+	}
 }
 
 // limited reports whether only one tree matters for a request.

@@ -62,11 +62,10 @@ func (a *memberAnswer) outcome(rev uint64) (pb.NodeOutcome_State, pb.NodeOutcome
 	case a.err != nil, slices.ContainsFunc(a.trees, func(t *pb.TreeState) bool { return heldBack(t, rev) != "" }):
 		state = pb.NodeOutcome_HELD
 	}
-	holds := func(t *pb.TreeState) bool { return t.GetHeldWhat() != "" }
 	switch {
 	case slices.ContainsFunc(a.trees, a.hookFailed):
 		return state, pb.NodeOutcome_HOOK_FAILED
-	case state == pb.NodeOutcome_HELD, a.tree == "" && slices.ContainsFunc(a.trees, holds):
+	case state == pb.NodeOutcome_HELD, a.tree == "" && slices.ContainsFunc(a.trees, holdsChanges):
 		return state, pb.NodeOutcome_GUARD
 	}
 	return state, pb.NodeOutcome_NONE

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/gatesync/gatesync/internal/policy/lostedit"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -227,4 +228,22 @@ func decodePlanned(name string, b []byte) (planEntry, error) {
 	d := newDecoder(b)
 	p := planEntry{name: name, path: manifest.Path(d.str()), ino: d.uint(), expect: d.ancestor(), winner: manifest.Revision(d.uint())}
 	return p, d.end("plan")
+}
+
+func encodeLostEdit(l lostedit.Edit) []byte {
+	e := &encoder{b: encodeConflict(Conflict{Path: l.Path, Lost: l.Entry, Winner: l.By, Time: l.Time, Why: l.Why})}
+	e.uint(uint64(l.Kind))
+	e.str(l.Copy)
+	e.flag(l.Mentioned)
+	e.int(l.Closed)
+	return e.b
+}
+
+func decodeLostEdit(b []byte) (lostedit.Edit, error) {
+	d := newDecoder(b)
+	l := lostedit.Edit{
+		Path: manifest.Path(d.str()), Entry: d.entry(), By: manifest.Revision(d.uint()), Time: d.int(), Why: d.str(),
+		Kind: lostedit.Kind(d.uint()), Copy: d.str(), Mentioned: d.flag(), Closed: d.int(),
+	}
+	return l, d.end("lost edit")
 }

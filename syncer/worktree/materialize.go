@@ -255,7 +255,7 @@ func (a *applier) finish() []loop.StepResult {
 	} else if len(files)+len(dirs) > 0 {
 		err = syncPaths(a.fs, files, dirs)
 	}
-	rec := Job{Marker: a.marker}
+	rec := Job{Marker: a.marker, time: a.t.cfg.Now().UnixNano()}
 	for _, j := range a.jobs {
 		if failed := errors.Join(err, files[j.step.Path], dirs[j.step.Path.Dir()]); failed != nil && j.outcome == loop.StepDone && j.treeChanged {
 			j.end(loop.StepFailed, fmt.Errorf("flush: %w", failed))
@@ -269,6 +269,7 @@ func (a *applier) finish() []loop.StepResult {
 			rec.Updates = append(rec.Updates, a.whole[j.step.Path].updates()...)
 		case j.outcome == loop.StepDone:
 			rec.Updates = append(rec.Updates, loop.Update{Path: j.step.Path, Ancestor: j.ancestor})
+			a.noteUncopied(&rec, j)
 		case j.conflict != "" && !j.leftTree:
 			rec.droppedConflicts = append(rec.droppedConflicts, j.conflict)
 		}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/gatesync/gatesync/internal/policy/lostedit"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -40,6 +41,7 @@ const (
 	metaEarlier    = "earlier"    // a JSON list of earlier values of metaRules: loop.State.EarlierRules
 	metaFollowed   = "followed"   // the disk has followed every revision up to this one
 	metaMounts     = "mounts"     // present: the ancestors say which files were mounted
+	metaUpgraded   = "upgraded"   // metaFollowed before the first run of a version that records lost edits
 )
 
 const recordFormat = "1"
@@ -240,6 +242,17 @@ func (r *records) hasAncestors() (has bool) {
 	return has || err != nil
 }
 
+// readRecord returns the zero value if the key is missing.
+func readRecord[T Conflict | lostedit.Edit | loop.Ancestor | loop.Note](
+	b *sealed.Bucket, key string, decode func([]byte) (T, error),
+) (none T, _ error) {
+	v, err := b.Get([]byte(key))
+	if v == nil || err != nil {
+		return none, err
+	}
+	return decode(v)
+}
+
 func putAll(b *sealed.Bucket, values map[string][]byte) error {
 	for k, v := range values {
 		var err error
@@ -286,7 +299,9 @@ type Job struct {
 	conflicts        []Conflict
 	droppedConflicts []string // ids
 	plan             []planEntry
-	donePlans        []string // staged names that are finished
+	donePlans        []string     // staged names that are finished
+	uncopied         []*loop.Step // done without a saved copy
+	time             int64        // of these steps
 
 	done func(error) // called when the job is on disk; may be nil
 }
@@ -300,6 +315,7 @@ func (j Job) write(tx *sealed.Tx) error {
 		j.Updates, j.Followed, j.firstCompared, j.Looked, j.Joined = nil, 0, nil, false, false
 	}
 	for _, write := range []func() error{
+		func() error { return j.writeLostEdits(tx) },
 		func() error { return writeAncestors(tx.Bucket(bucketAncestor), j.Updates) },
 		func() error { return writeRewrites(tx.Bucket(bucketMeta), j.Updates) },
 		func() error { return writeNotes(tx.Bucket(bucketNotes), j.Notes) },
@@ -387,6 +403,11 @@ func (j Job) writeMeta(meta *sealed.Bucket) error {
 		values[metaBoot], values[metaMounts] = []byte(j.boot), []byte{1}
 	}
 	if j.Followed > 0 {
+		upgraded, err := upgradedAt(meta)
+		if err != nil {
+			return err
+		}
+		values[metaUpgraded] = binary.BigEndian.AppendUint64(nil, uint64(upgraded))
 		values[metaFollowed] = binary.BigEndian.AppendUint64(nil, uint64(j.Followed))
 	}
 	if j.firstCompared != nil {

@@ -98,13 +98,9 @@ func readUncommitted(tx *sealed.Tx, unsaved []loop.Remember) (edits, error) {
 		}
 	}
 	maps.DeleteFunc(found, func(p manifest.Path, e manifest.Entry) bool {
-		b, getErr := tx.Bucket(bucketAncestor).Get([]byte(p))
-		if err = errors.Join(err, getErr); b == nil {
-			return false
-		}
-		a, decodeErr := decodeAncestor(b)
-		err = errors.Join(err, decodeErr)
-		return a.Entry.SameContent(e)
+		a, readErr := readRecord(tx.Bucket(bucketAncestor), string(p), decodeAncestor)
+		err = errors.Join(err, readErr)
+		return !a.Entry.Absent() && a.Entry.SameContent(e)
 	})
 	return found, err
 }

@@ -34,6 +34,7 @@ var level = map[string]int{
 	"internal/policy/repair":        1,
 	"internal/policy/pair":          1,
 	"internal/policy/fate":          1,
+	"internal/policy/lostedit":      2,
 	"internal/policy/loss":          1,
 	"internal/base/periodic":        1,
 	"proto":                         1,

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
@@ -43,6 +45,10 @@ means that the files are in place, and not that a gateway runs them.
 The command fails early if a hook has failed, a check refuses the revision, a tree is
 pinned, a file cannot be written, or the rollout is paused or taken back.
 
+It fails once for an edit of this node that was taken back earlier, unless a good
+edit has followed. It fails for an edit that loses a conflict meanwhile. An earlier
+conflict is only mentioned, unless you name its path.
+
 It also lists changes that are held on any live member, because these have not been
 replicated. If a key waits for its certificate, or the reverse, the command waits too.
 
@@ -66,23 +72,35 @@ The exit code is 1 if a gateway does not run the revision, 4 if a change is held
 		if timeout < 0 {
 			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", timeout))
 		}
-		a.awaitSocket(cmd.Context(), timeout)
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			req := &pb.WaitRequest{Revision: revision, TimeoutNs: int64(timeout), Targets: targets}
-			if err := a.client(c).LimitToPaths(cmd.Context(), req, tree, paths); err != nil {
-				return err
-			}
-			res, err := a.client(c).Await(cmd.Context(), req)
-			if err != nil {
-				return err
-			}
-			if err := a.showWait(res); err != nil {
-				return err
-			}
-			return silentIfHeld(client.WaitError(res, timeout))
-		})
+		req := &pb.WaitRequest{Revision: revision, TimeoutNs: int64(timeout), Targets: targets, BegunNs: time.Now().UnixNano(), Recheck: true}
+		res, err := a.awaitAnswer(cmd.Context(), req, tree, paths)
+		if err != nil {
+			return err
+		}
+		return cmp.Or(a.showWait(res), silentIfHeld(client.WaitError(res, timeout)))
 	}
 	return a.jsonFlag(cmd)
+}
+
+// awaitAnswer asks the daemon again after it has restarted, which it does for a takeover or a rejoin.
+func (a *app) awaitAnswer(ctx context.Context, req *pb.WaitRequest, tree string, paths []string) (res *pb.WaitResponse, ended error) {
+	timeout := time.Duration(req.GetTimeoutNs())
+	for end := time.Now().Add(timeout); ; req.TimeoutNs = int64(min(timeout, max(time.Until(end), time.Millisecond))) {
+		a.awaitSocket(ctx, time.Duration(req.GetTimeoutNs()))
+		err := a.withLocal(ctx, func(c pb.LocalClient) (err error) {
+			if err = a.client(c).LimitToPaths(ctx, req, tree, paths); err == nil {
+				res, err = a.client(c).Await(ctx, req)
+			}
+			return err
+		})
+		if notRunning(err) {
+			return nil, cmp.Or(ended, err)
+		}
+		restarts := status.Code(err) == codes.Unavailable && !errors.Is(err, cluster.ErrNoQuorum)
+		if ended = err; !restarts || timeout > 0 && time.Now().After(end) || wait.For(ctx, 100*time.Millisecond) != nil {
+			return res, err
+		}
+	}
 }
 
 const (
@@ -107,24 +125,33 @@ func (a *app) awaitSocket(ctx context.Context, timeout time.Duration) {
 func (a *app) showWait(res *pb.WaitResponse) error {
 	if a.json {
 		return a.printJSON(struct {
-			Revision    uint64               `json:"revision"`
-			Applied     []string             `json:"applied"`
-			Dead        []string             `json:"dead"`
-			Late        []string             `json:"late"`
-			Targets     []string             `json:"targets"`
-			LateTargets []string             `json:"late_targets"`
-			Why         []string             `json:"why"`
-			Held        []string             `json:"held"`
-			Failed      []string             `json:"failed"`
-			Hooks       []client.TreeHookRun `json:"hooks"`
+			Revision     uint64               `json:"revision"`
+			Applied      []string             `json:"applied"`
+			Dead         []string             `json:"dead"`
+			Late         []string             `json:"late"`
+			Targets      []string             `json:"targets"`
+			LateTargets  []string             `json:"late_targets"`
+			Why          []string             `json:"why"`
+			Held         []string             `json:"held"`
+			Failed       []string             `json:"failed"`
+			Hooks        []client.TreeHookRun `json:"hooks"`
+			WithoutHooks []string             `json:"without_hooks"`
+			Lost         []jsonLostEdit       `json:"lost"`
+			LostCount    uint64               `json:"lost_count"`
 		}{
 			res.GetRevision(), list(res.GetApplied()), list(res.GetDead()), list(res.GetLate()),
 			list(res.GetTargets()), list(res.GetLateTargets()), list(res.GetWhy()), list(res.GetHeld()),
-			list(res.GetFailed()), list(client.HookRuns(res)),
+			list(res.GetFailed()), list(client.HookRuns(res)), list(res.GetWithoutHooks()), list(lostEdits(res)), res.GetLostCount(),
 		})
 	}
-	if res.GetRollout() == "" {
+	if res.GetRollout() == "" && client.DescribeLost(res, pb.LostEdit_FAILURE) == "" {
 		fmt.Fprintln(a.Stdout, appliedLine(res))
+		for _, tree := range res.GetWithoutHooks() {
+			fmt.Fprintf(a.Stderr, "no gateway was asked about tree %s, because it has no hooks for apply or health\n", tree)
+		}
+	}
+	if lost := client.DescribeLost(res, pb.LostEdit_MENTION); lost != "" {
+		fmt.Fprintln(a.Stderr, "the gateways do not run these earlier edits of this node:"+a.advise(lost))
 	}
 	if at := res.GetTargets(); len(at) > 0 {
 		fmt.Fprintf(a.Stdout, "it is applied by the targets %s\n", strings.Join(at, ", "))
@@ -140,14 +167,34 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 	return nil
 }
 
+type jsonLostEdit struct {
+	Tree      string `json:"tree"`
+	Path      string `json:"path"`
+	TakenBack bool   `json:"taken_back"`
+	By        uint64 `json:"by_revision"`
+	Why       string `json:"why"`
+	Copy      string `json:"copy,omitempty"`
+	Fails     bool   `json:"fails"` // it is a reason for the exit code
+}
+
+func lostEdits(res *pb.WaitResponse) (edits []jsonLostEdit) {
+	for _, e := range res.GetLost() {
+		fails := e.GetSeverity() == pb.LostEdit_FAILURE
+		edits = append(edits, jsonLostEdit{e.GetTree(), string(e.GetPath()), e.GetTakenBack(), e.GetBy(), e.GetWhy(), e.GetCopy(), fails})
+	}
+	return edits
+}
+
 // appliedLine names the nodes that run the revision, apart from those that have its files and a failed hook.
 func appliedLine(res *pb.WaitResponse) string {
 	var well, failed []string
-	for _, name := range res.GetApplied() {
-		if slices.ContainsFunc(res.GetFailed(), func(why string) bool { return strings.HasPrefix(why, name+": ") }) {
-			failed = append(failed, name)
-		} else {
-			well = append(well, name)
+	for _, n := range res.GetNodes() {
+		switch {
+		case n.GetState() != pb.NodeOutcome_APPLIED:
+		case n.GetReason() == pb.NodeOutcome_HOOK_FAILED:
+			failed = append(failed, n.GetName())
+		default:
+			well = append(well, n.GetName())
 		}
 	}
 	line := fmt.Sprintf("revision %s is applied by %s", text.Count(res.GetRevision()), cmp.Or(strings.Join(well, ", "), "no live member"))

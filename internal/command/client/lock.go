@@ -73,7 +73,7 @@ func (c Client) Locked(ctx context.Context, command Command, o LockOptions) erro
 	defer stop()
 	renewing.Go(func() { l.renew(holding); stop() })
 
-	before, err := l.sync(ctx)
+	before, err := l.sync(ctx, 0)
 	defer markWorking(lease.RunFile(o.DataDir, id))()
 	switch {
 	case err == nil && len(before.GetApplied()) == 0:
@@ -84,27 +84,36 @@ func (c Client) Locked(ctx context.Context, command Command, o LockOptions) erro
 	if err != nil {
 		return fmt.Errorf("the command did not run, because this node may lack committed files: %w", err)
 	}
+	begun := time.Now().UnixNano()
 	ran := command.supervised(ctx, supervision{
 		marker: lockVariable + "=" + id, orphaned: syscall.SIGKILL, mustStop: l.mustStop, stopTimeout: lease.StopTime - 2*time.Second,
 	})
-	after, err := l.sync(holding)
+	after, err := l.sync(holding, begun)
 	stop()
 	renewing.Wait()
 	if l.lost(ctx) {
 		// After a sync, the release tells the daemon at once that further edits are not the command's.
 		brief, cancel := context.WithTimeout(ctx, lease.RequestTimeout)
 		defer cancel()
-		_, err = l.sync(brief)
+		_, err = l.sync(brief, 0)
 		uncommitted = err != nil
 		return errors.Join(ran, errors.New("the lock has expired, so changes of the command may be saved copies: see `gatesync conflicts`"))
 	}
 	if uncommitted = err != nil; uncommitted {
 		return errors.Join(ran, fmt.Errorf("the command's changes may not be committed yet: %w", err))
 	}
-	if held := after.GetHeld(); ran == nil && len(held) > 0 && !slices.Equal(held, before.GetHeld()) {
+	if ran != nil {
+		return errors.Join(ran, lostError(after))
+	}
+	return cmp.Or(lostError(after), heldError(before, after))
+}
+
+// heldError returns an error if a command has added to the held changes.
+func heldError(before, after *pb.WaitResponse) error {
+	if held := after.GetHeld(); len(held) > 0 && !slices.Equal(held, before.GetHeld()) {
 		return fmt.Errorf("changes of the command are %w: %s", ErrHeld, strings.Join(held, "; "))
 	}
-	return ran
+	return nil
 }
 
 // markWorking locks the run's file until end is called. The command's programs inherit that file lock, so the daemon knows
@@ -182,9 +191,11 @@ func (l *locker) mustStop() string {
 }
 
 // sync waits until this node has committed its edits and has the newest revision. It outlasts a restart of the daemon.
-func (l *locker) sync(ctx context.Context) (*pb.WaitResponse, error) {
+// Unless begun is 0, it also waits for the fate of the edits since that time.
+func (l *locker) sync(ctx context.Context, begun int64) (*pb.WaitResponse, error) {
+	req := &pb.WaitRequest{Only: []string{l.node}, TimeoutNs: int64(lockSyncTimeout), BegunNs: begun, OnlyNew: begun != 0}
 	for end := time.Now().Add(lease.Validity); ; {
-		res, err := l.daemon.Wait(ctx, &pb.WaitRequest{Only: []string{l.node}, TimeoutNs: int64(lockSyncTimeout)})
+		res, err := l.daemon.Wait(ctx, req)
 		if why := l.mustStop(); err != nil && why != "" {
 			return nil, errors.New(why)
 		}

@@ -39,6 +39,7 @@ func (c Client) AwaitNodes(ctx context.Context, tree string, rev manifest.Revisi
 	}
 	for end := time.Now().Add(o.Timeout); ; {
 		req := &pb.WaitRequest{Revision: uint64(rev), Tree: tree, TimeoutNs: int64(max(time.Until(end), time.Millisecond))}
+		req.BegunNs = time.Now().UnixNano()
 		res, err := c.Await(ctx, req)
 		if err != nil {
 			return Replication{}, fmt.Errorf("revision %d is committed, but it is unknown which nodes have it: %w", rev, err)

@@ -84,16 +84,20 @@ func (v verdict) err(failures map[verdict]string) error {
 	}
 }
 
-// WaitError returns nil if the gateways run the revision, and nothing is held. res is an answer of Await.
+// WaitError returns nil if the gateways run the revision, and nothing is held or lost. res is an answer of Await.
 func WaitError(res *pb.WaitResponse, timeout time.Duration) error {
 	v, causes := judge(res, false)
 	names := strings.Join(causes, ", ")
-	return v.err(map[verdict]string{
+	lost := lostError(res)
+	if lost != nil && (v <= guardHolds || res.GetRolloutOutcome().GetTakenBackBy() != 0) {
+		return lost
+	}
+	return errors.Join(lost, v.err(map[verdict]string{
 		cannotApply:   fmt.Sprintf("revision %d cannot be applied by %s: %s", res.GetRevision(), names, whyLate(res)),
 		timedOut:      fmt.Sprintf("revision %d was not applied within %s by %s: %s", res.GetRevision(), timeout, names, whyLate(res)),
 		rolloutFailed: res.GetRollout(),
 		hookFailed:    "the files are there, but a hook has failed:\n  " + strings.Join(res.GetFailed(), "\n  "),
-	})
+	}))
 }
 
 // Await calls Wait, and periodically reports what it is waiting for.
@@ -120,9 +124,8 @@ func (c Client) LimitToPaths(ctx context.Context, req *pb.WaitRequest, tree stri
 	if err != nil {
 		return err
 	}
-	req.Tree, req.OnlyTree = in.Tree, true
+	req.Tree, req.OnlyTree, req.Paths = in.Tree, true, pathBytes(in.Paths)
 	for _, p := range in.Paths {
-		req.Paths = append(req.Paths, []byte(p))
 		known := slices.ContainsFunc(dirs, func(d treeDir) bool {
 			if d.name != in.Tree {
 				return false
@@ -165,7 +168,7 @@ func (c Client) reportWaiting(ctx context.Context, req *pb.WaitRequest) (stop fu
 // waitReason says what a call of Wait is waiting for at the moment.
 func waitReason(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) string {
 	now := gproto.CloneOf(req)
-	now.TimeoutNs = int64(time.Second)
+	now.TimeoutNs, now.BegunNs, now.Recheck = int64(time.Second), 0, false
 	if s, err := Status(ctx, c); err == nil && now.GetRevision() == 0 {
 		now.Revision = s.Revision
 	}

@@ -1741,6 +1741,7 @@ type AppliedRequest struct {
 	Tree          string   `protobuf:"bytes,900,opt,name=tree,proto3" json:"tree,omitempty"`
 	Paths         [][]byte `protobuf:"bytes,901,rep,name=paths,proto3" json:"paths,omitempty"`
 	OnlyTree      bool     `protobuf:"varint,902,opt,name=only_tree,json=onlyTree,proto3" json:"only_tree,omitempty"` // the same for the whole tree
+	Recheck       bool     `protobuf:"varint,903,opt,name=recheck,proto3" json:"recheck,omitempty"`                   // as in WaitRequest
 	Revision      uint64   `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1793,6 +1794,13 @@ func (x *AppliedRequest) GetPaths() [][]byte {
 func (x *AppliedRequest) GetOnlyTree() bool {
 	if x != nil {
 		return x.OnlyTree
+	}
+	return false
+}
+
+func (x *AppliedRequest) GetRecheck() bool {
+	if x != nil {
+		return x.Recheck
 	}
 	return false
 }
@@ -3836,11 +3844,12 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x03via\x18< \x03(\tR\x03via\"W\n" +
 	"\x0fProposeResponse\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\v2\x14.gatesync.v1.OutcomeR\aoutcome\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\"v\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\"\x91\x01\n" +
 	"\x0eAppliedRequest\x12\x13\n" +
 	"\x04tree\x18\x84\a \x01(\tR\x04tree\x12\x15\n" +
 	"\x05paths\x18\x85\a \x03(\fR\x05paths\x12\x1c\n" +
-	"\tonly_tree\x18\x86\a \x01(\bR\bonlyTree\x12\x1a\n" +
+	"\tonly_tree\x18\x86\a \x01(\bR\bonlyTree\x12\x19\n" +
+	"\arecheck\x18\x87\a \x01(\bR\arecheck\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\"Y\n" +
 	"\x0fAppliedResponse\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12,\n" +

@@ -1,0 +1,40 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/text"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// lostError returns an error if edits for which the command vouches are lost.
+func lostError(res *pb.WaitResponse) error {
+	if lines := DescribeLost(res, pb.LostEdit_FAILURE); lines != "" {
+		return errors.New("the gateways do not run these edits of this node:" + lines)
+	}
+	return nil
+}
+
+// DescribeLost lists some lost edits of an answer, each on a new line, with the reason and the way to try again.
+func DescribeLost(res *pb.WaitResponse, severity pb.LostEdit_Severity) string {
+	var lines []string
+	for _, e := range res.GetLost() {
+		if e.GetSeverity() != severity {
+			continue
+		}
+		if len(lines) == maxRefusalsShown {
+			return strings.Join(lines, "") + "\n  and others: see `gatesync conflicts` and `gatesync log`"
+		}
+		what, again := "was replaced by the cluster's version", "make the edit again if it is still needed"
+		if e.GetTakenBack() {
+			what = fmt.Sprintf("was taken back on all nodes by revision %d", e.GetBy())
+			again = fmt.Sprintf("make the edit again without the mistake; if it had none, `gatesync revert %d` tries it again", e.GetBy())
+		} else if e.GetCopy() != "" {
+			what, again = "lost a conflict", fmt.Sprintf("`gatesync conflicts restore %s` tries it again", e.GetCopy())
+		}
+		lines = append(lines, fmt.Sprintf("\n  tree %s: %s %s: %s\n    %s", e.GetTree(), text.Path(string(e.GetPath())), what, e.GetWhy(), again))
+	}
+	return strings.Join(lines, "")
+}

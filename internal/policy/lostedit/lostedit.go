@@ -1,0 +1,73 @@
+package lostedit
+
+import (
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// MaxAge is how long a lost edit is reported.
+const MaxAge = 24 * time.Hour
+
+// Kind says how an edit was lost. The values are stored in data directories.
+type Kind uint8
+
+// The kinds.
+const (
+	Conflict  Kind = iota // the cluster's version has replaced it before its commit
+	TakenBack             // a rollout has failed
+	Found                 // the node found the file when it joined or started, so it may be no edit
+	Duplicate             // another node has committed the same edit, so only a take-back loses it
+)
+
+// Edit is the last edit of a path that this node has lost. Its times are Unix nanoseconds on this node's clock.
+type Edit struct {
+	Path  manifest.Path
+	Entry manifest.Entry // absent for a deletion
+	Kind  Kind
+	By    manifest.Revision // has replaced it; 0 if unknown
+	Time  int64             // of its commit, or else of the loss
+	Why   string
+	Copy  string // the id of the saved copy, or ""
+
+	Mentioned bool
+	Closed    int64 // when a command failed for it; 1 if the path was written again; otherwise 0
+	Followed  bool  // this node has made a good edit after the take-back; it is not stored
+}
+
+// Command is a command that reports on the edits of one tree.
+type Command struct {
+	Node     string // id
+	Begun    int64
+	Revision manifest.Revision // the newest one at that time
+	Paths    []manifest.Path   // none: all
+	OnlyNew  bool              // edits from before the command do not matter
+}
+
+// Covers reports whether a path matters to the command.
+func (c Command) Covers(p manifest.Path) bool {
+	return len(c.Paths) == 0 || slices.ContainsFunc(c.Paths, func(q manifest.Path) bool { return p == q || p.Under(q) })
+}
+
+// Judge reports whether the command shows a lost edit, and whether it fails for it. committed is the present entry of its path.
+// All commands that run at the time of a report give that report.
+func (c Command) Judge(e Edit, committed manifest.Entry) (shows, fails bool) {
+	isNew := e.Time >= c.Begun
+	switch {
+	case !c.Covers(e.Path), e.Kind == Duplicate, committed.Same(e.Entry), c.OnlyNew && !isNew,
+		e.Closed != 0 && e.Closed <= c.Begun, time.Duration(c.Begun-e.Time) > MaxAge:
+		return false, false
+	case e.Kind == Found:
+		fails = slices.Contains(c.Paths, e.Path)
+	default:
+		fails = isNew || len(c.Paths) > 0 || e.Kind == TakenBack && !e.Followed && (!e.Mentioned || e.Closed != 0)
+	}
+	return fails || !e.Mentioned, fails
+}
+
+// Follows reports whether a commit is older than the command. The revision alone does not tell, because a node that
+// has just started has not read its log.
+func (c Command) Follows(commit manifest.Commit) bool {
+	return commit.Revision <= c.Revision || commit.Time < c.Begun
+}

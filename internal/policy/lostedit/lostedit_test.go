@@ -1,0 +1,69 @@
+package lostedit
+
+import (
+	"testing"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+func TestJudge(t *testing.T) {
+	const begun = 2 * int64(MaxAge)
+	file, dir := []manifest.Path{"d/a"}, []manifest.Path{"d"}
+	for name, c := range map[string]struct {
+		edit         Edit
+		command      Command
+		shows, fails bool
+	}{
+		"a conflict meanwhile":        {Edit{Time: 1}, Command{}, true, true},
+		"an earlier conflict":         {Edit{Time: -1}, Command{}, true, false},
+		"a mentioned one":             {Edit{Time: -1, Mentioned: true}, Command{}, false, false},
+		"a mentioned one by name":     {Edit{Time: -1, Mentioned: true}, Command{Paths: dir}, true, true},
+		"another path":                {Edit{}, Command{Paths: []manifest.Path{"b"}}, false, false},
+		"reported before":             {Edit{Time: -2, Closed: begun - 1}, Command{Paths: file}, false, false},
+		"reported by a parallel wait": {Edit{Kind: TakenBack, Time: -1, Mentioned: true, Closed: begun + 1}, Command{}, true, true},
+		"an earlier take-back":        {Edit{Kind: TakenBack, Time: -1}, Command{}, true, true},
+		"one before a lock":           {Edit{Kind: TakenBack, Time: -1}, Command{OnlyNew: true}, false, false},
+		"an ancient one":              {Edit{Kind: TakenBack, Time: -begun}, Command{}, false, false},
+		"a joiner's file":             {Edit{Kind: Found}, Command{Paths: dir}, true, false},
+		"a joiner's file by name":     {Edit{Kind: Found}, Command{Paths: file}, true, true},
+		"an outdated file":            {Edit{Kind: Duplicate}, Command{Paths: file}, false, false},
+	} {
+		c.edit.Path, c.edit.Time, c.command.Begun = file[0], begun+c.edit.Time, begun
+		if shows, fails := c.command.Judge(c.edit, manifest.Entry{Kind: manifest.File}); shows != c.shows || fails != c.fails {
+			t.Errorf("%s: shows %v, fails %v", name, shows, fails)
+		}
+		if shows, _ := c.command.Judge(c.edit, c.edit.Entry); shows {
+			t.Errorf("%s: shown although the cluster has the edit", name)
+		}
+	}
+}
+
+func TestAddTakenBack(t *testing.T) {
+	commit := func(rev manifest.Revision, node string, p manifest.Path) manifest.Commit {
+		return manifest.Commit{Revision: rev, ID: manifest.ChangesetID{Node: node}, Changes: []manifest.Committed{{Path: p}}}
+	}
+	back := commit(3, "leader", "site")
+	back.TakesBack = 1
+	for name, c := range map[string]struct {
+		node           string
+		upgraded       manifest.Revision
+		later          manifest.Commit
+		lost, followed bool
+	}{
+		"the author":          {node: "a", lost: true},
+		"another node":        {node: "b"},
+		"before the upgrade":  {node: "a", upgraded: 3},
+		"corrected":           {node: "a", later: commit(4, "a", "site")},
+		"a good edit":         {node: "a", later: commit(4, "a", "other"), lost: true, followed: true},
+		"another node's edit": {node: "a", later: commit(4, "b", "other"), lost: true},
+		"a busy writer":       {node: "a", later: commit(4, "a", "deny"), lost: true},
+	} {
+		log := []manifest.Commit{commit(1, "a", "site"), commit(2, "a", "deny"), back, c.later}
+		all := Trace(manifest.View{Revision: 4}, log, func(c manifest.Commit) bool { return c.TakesBack == 0 })
+		edits := map[manifest.Path]Edit{}
+		Command{Node: c.node, Revision: 4}.AddTakenBack(edits, all, "", c.upgraded)
+		if e, lost := edits["site"]; lost != c.lost || e.Followed != c.followed {
+			t.Errorf("%s: %+v", name, edits)
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package lostedit
+
+import (
+	"github.com/gatesync/gatesync/internal/policy/fate"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Change is a committed change of a path, and what became of it.
+type Change struct {
+	Fate   fate.Fate
+	Commit *manifest.Commit
+	Path   manifest.Path
+	Entry  manifest.Entry
+	Last   bool // its node has not changed the path since
+}
+
+// Trace returns the changes of some of a tree's commits, oldest first.
+func Trace(view manifest.View, commits []manifest.Commit, matters func(manifest.Commit) bool) (changes []Change) {
+	last := map[[2]string]int{}
+	for i, c := range commits {
+		if !matters(c) {
+			continue
+		}
+		fates := fate.Of(view, c, commits[i+1:])
+		for _, ch := range c.Changes {
+			key := [2]string{c.ID.Node, string(ch.Path)}
+			if earlier, found := last[key]; found {
+				changes[earlier].Last = false
+			}
+			last[key] = len(changes)
+			changes = append(changes, Change{Fate: fates[ch.Path], Commit: &commits[i], Path: ch.Path, Entry: ch.New, Last: true})
+		}
+	}
+	return changes
+}
+
+// AddTakenBack adds the take-backs after a revision to the recorded edits of a tree. all has the changes of all nodes and trees.
+func (c Command) AddTakenBack(edits map[manifest.Path]Edit, all []Change, tree string, after manifest.Revision) {
+	followed := map[manifest.Revision]bool{}
+	for _, ch := range all {
+		e, by := edits[ch.Path], ch.Fate.By
+		switch {
+		case !ch.Last, ch.Commit.Tree != tree, by.Revision <= after:
+			continue
+		case e.Kind == TakenBack && e.By == by.Revision: // it was reported
+		case ch.Commit.ID.Node == c.Node && (e.Kind != Conflict || e.Time <= ch.Commit.Time):
+			e = Edit{Path: ch.Path, Entry: ch.Entry, Kind: TakenBack, By: by.Revision, Time: ch.Commit.Time, Why: by.Message}
+		case e.Kind == Duplicate && e.By >= by.Revision && e.Entry.Same(ch.Entry):
+			e.Kind, e.By, e.Why = TakenBack, by.Revision, by.Message
+		default:
+			continue
+		}
+		if _, known := followed[by.Revision]; !known {
+			followed[by.Revision] = c.Follows(by) && c.editedAfter(all, by)
+		}
+		e.Followed = followed[by.Revision]
+		edits[ch.Path] = e
+	}
+}
+
+// editedAfter reports whether a good edit has followed a take-back. A path that also changed during the failed trial
+// without being guilty does not count, because a program such as fail2ban may write it all the time.
+func (c Command) editedAfter(all []Change, back manifest.Commit) bool {
+	busy := map[[2]string]bool{}
+	for _, ch := range all {
+		switch key, rev := [2]string{ch.Commit.Tree, string(ch.Path)}, ch.Commit.Revision; {
+		case ch.Commit.ID.Node != c.Node, rev < back.TakesBack, ch.Fate.State == fate.TakenBack:
+		case rev < back.Revision:
+			busy[key] = true
+		case !busy[key]:
+			return true
+		}
+	}
+	return false
+}
+
+// Worst returns the worst state of some changes, and the newest revision that has tried one of them again, or 0.
+func Worst(changes []Change) (worst fate.State, retry manifest.Revision) {
+	for _, ch := range changes {
+		worst = max(worst, ch.Fate.State)
+		if ch.Fate.Revision != ch.Commit.Revision {
+			retry = max(retry, ch.Fate.Revision)
+		}
+	}
+	return worst, retry
+}

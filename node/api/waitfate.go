@@ -1,0 +1,110 @@
+package api
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/policy/fate"
+	"github.com/gatesync/gatesync/internal/policy/lostedit"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// This file finds what became of the edits that a command waits for.
+
+const (
+	// recentRevisions is how many revisions before a command are searched for its edits.
+	recentRevisions = 1000
+	// maxLostEdits bounds the list in an answer.
+	maxLostEdits = 1000
+)
+
+// trace returns the changes of some commits of all trees, from a revision on.
+func (w *waiter) trace(from manifest.Revision, matters func(manifest.Commit) bool) (changes []lostedit.Change) {
+	for _, name := range treeNames(w.cfg.Log, "") {
+		view, _ := w.cfg.Log.View(name)
+		commits, _ := w.cfg.Log.Since(name, from-1)
+		changes = append(changes, lostedit.Trace(view, commits, matters)...)
+	}
+	return changes
+}
+
+// recentEdits traces the recent edits of all nodes. It reads the history only after a take-back.
+func (w *waiter) recentEdits() []lostedit.Change {
+	log, ok := w.cfg.Log.(interface { // a released type has localLog, so that cannot grow
+		TakenBack(string) (manifest.Commit, int)
+	})
+	if !ok || !slices.ContainsFunc(treeNames(w.cfg.Log, ""), func(name string) bool {
+		last, _ := log.TakenBack(name)
+		return time.Since(time.Unix(0, last.Time)) < lostedit.MaxAge
+	}) {
+		return nil
+	}
+	return w.trace(max(w.cfg.Log.Oldest(), max(w.command.Revision, recentRevisions)-recentRevisions+1), func(c manifest.Commit) bool {
+		return c.TakesBack == 0 && c.Retry.Of == 0
+	})
+}
+
+// awaited returns the changes that the command waits for: those of the named revision, or else those of the named paths
+// or of this node whose fate was open when it began.
+func (w *waiter) awaited() []lostedit.Change {
+	if rev := manifest.Revision(w.req.GetRevision()); rev != 0 {
+		if takenBack(w.cfg.Log, w.req.GetTree(), rev) == nil {
+			return nil
+		}
+		return w.trace(rev, func(c manifest.Commit) bool { return c.Revision == rev })
+	}
+	return slices.DeleteFunc(w.recentEdits(), func(ch lostedit.Change) bool {
+		open := ch.Fate.State == fate.Suspected || !w.command.Follows(ch.Fate.By) ||
+			ch.Fate.State != fate.TakenBack && ch.Fate.Revision > w.command.Revision
+		foreign := len(w.command.Paths) == 0 && ch.Commit.ID.Node != w.command.Node
+		return !open || foreign || !ch.Last || !w.concerns(ch.Commit.Tree) || !w.command.Covers(ch.Path)
+	})
+}
+
+// report adds this node's lost edits to an answer, those that fail the command first.
+func (w *waiter) report(res *pb.WaitResponse) error {
+	if w.req.GetRevision() != 0 && res.GetRolloutOutcome().GetTakenBackBy() == 0 {
+		return nil
+	}
+	recent := w.recentEdits()
+	for _, t := range w.concerned(w.cfg.Trees.All()) {
+		if err := w.reportTree(t, recent, res); err != nil {
+			return err
+		}
+	}
+	slices.SortStableFunc(res.Lost, func(a, b *pb.LostEdit) int { return cmp.Compare(b.GetSeverity(), a.GetSeverity()) })
+	res.LostCount, res.Lost = uint64(len(res.Lost)), res.Lost[:min(len(res.Lost), maxLostEdits)]
+	return nil
+}
+
+func (w *waiter) reportTree(t *trees.Tree, recent []lostedit.Change, res *pb.WaitResponse) error {
+	edits, after, err := t.Syncer.Worktree().LostEdits()
+	view, known := w.cfg.Log.View(t.Config.Name)
+	if err != nil || !known {
+		return err
+	}
+	w.command.AddTakenBack(edits, recent, t.Config.Name, after)
+	var reported []lostedit.Edit
+	for _, p := range slices.Sorted(maps.Keys(edits)) {
+		e := edits[p]
+		shows, fails := w.command.Judge(e, view.Manifest.Entry(p))
+		if !shows || w.req.GetRevision() != 0 && uint64(e.By) != res.GetRolloutOutcome().GetTakenBackBy() {
+			continue
+		}
+		lost := &pb.LostEdit{
+			Tree: t.Config.Name, Path: []byte(p), TakenBack: e.Kind == lostedit.TakenBack, By: uint64(e.By), Why: e.Why, Copy: e.Copy,
+		}
+		if e.Mentioned = true; fails {
+			e.Closed, lost.Severity = cmp.Or(e.Closed, time.Now().UnixNano()), pb.LostEdit_FAILURE
+		}
+		reported, res.Lost = append(reported, e), append(res.Lost, lost)
+	}
+	if err := t.Syncer.Worktree().SaveLostEdits(reported); err != nil {
+		w.cfg.Logger.Warn("cannot record the report of lost edits, so the next wait repeats it", "tree", t.Config.Name, "err", err)
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+package worktree
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/policy/lostedit"
+	"github.com/gatesync/gatesync/internal/policy/repair"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/sealed"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// This file records lost edits for the commands that report them. Unlike saved copies, they include deletions,
+// modes, and content that the history has.
+
+// metaLostEdit and a path form the key of a lostedit.Edit.
+const metaLostEdit = "lost-edit/"
+
+// LostEdits returns the recorded edits, and the revision up to which an older version has run, which recorded none.
+func (t *Tree) LostEdits() (edits map[manifest.Path]lostedit.Edit, after manifest.Revision, err error) {
+	edits = map[manifest.Path]lostedit.Edit{}
+	err = t.records.db.View(func(tx *sealed.Tx) (err error) {
+		after, err = upgradedAt(tx.Bucket(bucketMeta))
+		return errors.Join(err, tx.Bucket(bucketMeta).ForEach(func(k, v []byte) (err error) {
+			if p, found := strings.CutPrefix(string(k), metaLostEdit); found {
+				edits[manifest.Path(p)], err = decodeLostEdit(v)
+			}
+			return err
+		}))
+	})
+	return edits, after, err
+}
+
+func upgradedAt(meta *sealed.Bucket) (manifest.Revision, error) {
+	v, err := meta.Get([]byte(metaUpgraded))
+	if v == nil && err == nil {
+		v, err = meta.Get([]byte(metaFollowed))
+	}
+	return revisionOf(v), err
+}
+
+// SaveLostEdits records what a command has reported, and forgets old edits.
+func (t *Tree) SaveLostEdits(reported []lostedit.Edit) error {
+	recorded, _, err := t.LostEdits()
+	values := map[string][]byte{}
+	for p, e := range recorded {
+		if t.cfg.Now().Sub(time.Unix(0, e.Time)) > lostedit.MaxAge {
+			values[metaLostEdit+string(p)] = nil
+		}
+	}
+	for _, e := range reported {
+		values[metaLostEdit+string(e.Path)] = encodeLostEdit(e)
+	}
+	if err != nil || len(values) == 0 {
+		return err
+	}
+	return t.records.setMeta(values)
+}
+
+// writeLostEdits must see the ancestors and the conflicts from before the job.
+func (j Job) writeLostEdits(tx *sealed.Tx) (err error) {
+	for _, u := range j.Updates {
+		if u.Flush { // it was found in the tree
+			err = cmp.Or(err, closeIfRewritten(tx, u))
+		}
+	}
+	for _, c := range j.conflicts {
+		err = cmp.Or(err, putLostEdit(tx, c, lostedit.Conflict))
+	}
+	for _, id := range j.droppedConflicts {
+		c, getErr := readRecord(tx.Bucket(bucketConflicts), id, func(b []byte) (Conflict, error) { return decodeConflict(id, b) })
+		err = cmp.Or(err, getErr, tx.Bucket(bucketMeta).Delete([]byte(metaLostEdit+c.Path)))
+	}
+	for _, step := range j.uncopied {
+		err = cmp.Or(err, noteOverwritten(tx, step, j.time))
+	}
+	return err
+}
+
+// closeIfRewritten ends the reports about a path that was written again.
+func closeIfRewritten(tx *sealed.Tx, u loop.Update) error {
+	e, err := readRecord(tx.Bucket(bucketMeta), metaLostEdit+string(u.Path), decodeLostEdit)
+	if err != nil || e.Path == "" {
+		return err
+	}
+	was, err := readRecord(tx.Bucket(bucketAncestor), string(u.Path), decodeAncestor)
+	if is := cmp.Or(u.Ancestor, &loop.Ancestor{}); err != nil || is.Stamp.MTime == was.Stamp.MTime && is.Revision == was.Revision {
+		return err
+	}
+	e.Closed = 1
+	return tx.Bucket(bucketMeta).Put([]byte(metaLostEdit+u.Path), encodeLostEdit(e))
+}
+
+// noteOverwritten records the edit that a step has replaced without a copy, if there was one.
+func noteOverwritten(tx *sealed.Tx, step *loop.Step, now int64) error {
+	disk := step.Expect.Entry
+	was, err := readRecord(tx.Bucket(bucketAncestor), string(step.Path), decodeAncestor)
+	if err != nil || disk.IsDir() || disk.Same(was.Entry) {
+		return err
+	}
+	note, err := readRecord(tx.Bucket(bucketNotes), string(step.Path), decodeNote)
+	if err != nil || note.Guard == loop.GuardRejected { // the gateway has made that change
+		return err
+	}
+	c := Conflict{Path: step.Path, Lost: disk, Winner: step.New.Revision, Time: now, Why: "another node's change was committed first"}
+	if step.Aside != nil {
+		c.Why = step.Aside.Why
+	}
+	if was.Entry.IsLeaf() && (step.Aside != nil || disk.Absent() || disk.SameContent(was.Entry)) {
+		return putLostEdit(tx, c, lostedit.Conflict)
+	}
+	return putLostEdit(tx, c, lostedit.Duplicate)
+}
+
+func putLostEdit(tx *sealed.Tx, c Conflict, kind lostedit.Kind) error {
+	switch repair.CopyCause(c.Why) {
+	case "restore", "deploy", "move": // that command has reported it
+		return nil
+	case "join", "cluster_wins":
+		kind = lostedit.Found
+	}
+	e := lostedit.Edit{Path: c.Path, Entry: c.Lost, Kind: kind, By: c.Winner, Time: c.Time, Why: c.Why, Copy: c.ID}
+	return tx.Bucket(bucketMeta).Put([]byte(metaLostEdit+c.Path), encodeLostEdit(e))
+}
+
+// noteUncopied adds a finished step that may have replaced an edit. A target has no history, and no command that would report it.
+func (a *applier) noteUncopied(rec *Job, j *stepJob) {
+	if j.conflict == "" && j.merge == nil && !j.step.Ordered && a.t.cfg.InHistory != nil {
+		rec.uncopied = append(rec.uncopied, &j.step)
+	}
+}
