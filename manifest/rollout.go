@@ -64,6 +64,8 @@ type Rollout struct {
 	State  RolloutState
 	Why    string // the reason of State, for people
 	Nodes  []ReleasedNode
+	// Staying has the nodes that stay below Base until their turn, because a take-back would remove edits that are tried again.
+	Staying []ReleasedNode
 	// Epoch changes with each decision and each new revision. A decision names the epoch that
 	// it is about, so that it is refused if it comes too late.
 	Epoch uint64
@@ -92,6 +94,11 @@ func (r *Rollout) Reached(node string) bool { return r == nil || r.UpTo(node) >=
 func (v View) ReleasedTo(node string) Revision {
 	if v.Rollout.Reached(node) {
 		return v.Revision
+	}
+	for _, n := range v.Rollout.Staying {
+		if n.Node == node {
+			return n.UpTo
+		}
 	}
 	return v.Rollout.UpTo(node)
 }

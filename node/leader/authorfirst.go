@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -20,33 +21,99 @@ const (
 // nextAuthorFirst returns the next step of a running rollout in which one gateway goes first. That gateway's
 // node ends the rollout itself, so the leader only chooses the gateway and handles its failure.
 func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time.Time) RolloutStep {
-	if e := t.firstEdits; len(r.Nodes) == 0 && e.UpTo > r.Base { // they were committed while another gateway went first
-		if _, member := t.names[e.Node]; member {
-			return RolloutStep{Action: machine.RolloutRelease, Nodes: []string{e.Node}, upTo: e.UpTo}
-		}
+	if len(r.Nodes) == 0 {
+		return t.beginTurn(r, gateways, now)
 	}
+	var upTo manifest.Revision
+	var blocked *Gateway
 	trying := false
 	for _, n := range r.Nodes {
-		g := Gateway{ID: n.Node, Name: cmp.Or(t.names[n.Node], n.Node), Alive: true, Held: true, hooked: true}
-		if i := slices.IndexFunc(gateways, func(g Gateway) bool { return g.ID == n.Node }); i >= 0 {
-			g = gateways[i]
-		}
-		if !t.decides(r, g, gateways) {
-			trying = trying || t.mayHaveRecovered(g, now)
-			continue
-		}
-		trying = true
-		if why, grace := g.trouble(); why != "" {
-			if t.graceEnded(grace, now) {
-				return failure(r, g.Name+": "+why)
-			}
+		g := t.gateway(n.Node, gateways)
+		upTo = max(upTo, n.UpTo)
+		switch why, grace := g.trouble(); {
+		case !t.decides(r, g, gateways):
+		case why == "":
+			trying = true
+		case !g.Lost && !g.stopped && g.Failed == "":
+			blocked = &g
+		case t.graceEnded(grace, now):
+			return t.failOn(r, g, now)
+		default:
 			return RolloutStep{}
 		}
 	}
-	if t.troubledSince = (time.Time{}); trying {
+	switch step := t.chooseFirst(r, gateways, upTo); {
+	case trying:
+		t.troubledSince = time.Time{}
+	case blocked == nil:
+		return t.afterRecovery(r, step, gateways, now)
+	case !t.graceEnded(stopGracePeriod, now):
+	case step.Action == machine.RolloutRelease:
+		return step
+	default:
+		return t.failOn(r, *blocked, now)
+	}
+	return RolloutStep{}
+}
+
+// gateway returns the state of a member. One that takes no part in the rollout counts as held.
+func (t *trial) gateway(id string, gateways []Gateway) Gateway {
+	if i := slices.IndexFunc(gateways, func(g Gateway) bool { return g.ID == id }); i >= 0 {
+		return gateways[i]
+	}
+	return Gateway{ID: id, Name: cmp.Or(t.names[id], id), Alive: true, Held: true, hooked: true}
+}
+
+// retries reports whether the present turn has a change that was taken back before.
+func (t *trial) retries() bool { return len(t.commits) > 0 && t.commits[0].Retry.Of != 0 }
+
+// beginTurn chooses the gateway for changes that were committed while another one went first. A former suspect
+// waits until its gateway has recovered, and never goes to all nodes untried.
+func (t *trial) beginTurn(r manifest.Rollout, gateways []Gateway, now time.Time) RolloutStep {
+	turn := fate.Turn(t.commits)
+	if _, member := t.names[turn.Node]; member {
+		return RolloutStep{Action: machine.RolloutRelease, Nodes: []string{turn.Node}, upTo: turn.UpTo}
+	}
+	step := t.chooseFirst(r, gateways, turn.UpTo)
+	if !t.retries() {
+		return t.afterRecovery(r, step, gateways, now)
+	}
+	switch g := t.gateway(t.commits[0].ID.Node, gateways); {
+	case g.canTry():
+		step.Nodes = []string{g.ID}
+	case step.Action == machine.RolloutRelease && !g.mayRecover():
+	case t.graceEnded(stopGracePeriod, now):
+		step = failure(r, g.Name+": its gateway has not become healthy to try the change again")
+		step.failed = &fate.Failure{UpTo: turn.UpTo, Gone: true}
+	default:
 		return RolloutStep{}
 	}
-	return t.chooseFirst(r, gateways)
+	return step
+}
+
+// afterRecovery delays a step that passes over a failing gateway, because the report of its recovery may be on its way.
+func (t *trial) afterRecovery(r manifest.Rollout, step RolloutStep, gateways []Gateway, now time.Time) RolloutStep {
+	passedOver := func(g Gateway) bool {
+		return g.mayRecover() && (step.Action == machine.RolloutFinish || r.UpTo(g.ID) > r.Base)
+	}
+	if slices.ContainsFunc(gateways, passedOver) && !t.graceEnded(failureGracePeriod, now) {
+		return RolloutStep{}
+	}
+	t.troubledSince = time.Time{}
+	return step
+}
+
+func (g Gateway) mayRecover() bool { return g.Alive && g.failedBefore && !g.stopped }
+
+// failOn returns the step after the trouble of a gateway has lasted too long. A correction gets one more grace period to be loaded.
+func (t *trial) failOn(r manifest.Rollout, g Gateway, now time.Time) RolloutStep {
+	why, grace := g.trouble()
+	step := failure(r, g.Name+": "+why)
+	step.failed = &fate.Failure{Node: g.ID, UpTo: r.UpTo(g.ID), Since: g.firstFailed, Gone: grace != failureGracePeriod}
+	if now.Sub(t.graceSince) < 2*failureGracePeriod && !step.failed.Gone {
+		step.tried = g.lastFailed
+	}
+	return step
 }
 
 // graceEnded notes a trouble, and reports whether it has lasted too long. Another kind of trouble gets its own
@@ -58,22 +125,17 @@ func (t *trial) graceEnded(grace time.Duration, now time.Time) bool {
 	return now.Sub(t.graceSince) >= grace || now.Sub(t.troubledSince) >= stopGracePeriod
 }
 
-// decides reports whether the rollout depends on a gateway that has the change. An edit never goes to another
-// gateway in the place of its author's, unless they share the directory or none has anything to lose.
+// decides reports whether the rollout depends on a gateway that has the change. An edit depends on its author's,
+// unless another one has it too or none has anything to lose.
 func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool {
 	if !g.Alive {
 		return true
 	}
 	othersServe := slices.ContainsFunc(gateways, func(o Gateway) bool { return o.ID != g.ID && o.hooked && !o.failedBefore && o.Alive })
-	if t.edited[g.ID] > r.Base && len(r.Nodes) == 1 && othersServe {
+	if t.edited[g.ID] > r.Base && len(r.Nodes) == 1 && othersServe || t.retries() {
 		return g.hooked
 	}
 	return g.canTry() && (!t.seen[g.ID].drained || g.Failed == "")
-}
-
-// mayHaveRecovered reports whether an earlier failure may be over without the leader knowing, as just after a take-back.
-func (t *trial) mayHaveRecovered(g Gateway, now time.Time) bool {
-	return g.failedBefore && !g.stopped && g.Failed == "" && now.Sub(t.seen[g.ID].begun) < failureGracePeriod
 }
 
 // canTry reports whether the health of a gateway will say something about a change.
@@ -100,8 +162,8 @@ func (g Gateway) trouble() (why string, grace time.Duration) {
 
 // chooseFirst releases the change to the author of the newest revision, or else to a gateway that can try it.
 // If there is none, all nodes get the change, because it may be their repair.
-func (t *trial) chooseFirst(r manifest.Rollout, gateways []Gateway) RolloutStep {
-	fit := slices.DeleteFunc(slices.Clone(gateways), func(g Gateway) bool { return r.Reached(g.ID) || !g.canTry() })
+func (t *trial) chooseFirst(r manifest.Rollout, gateways []Gateway, upTo manifest.Revision) RolloutStep {
+	fit := slices.DeleteFunc(slices.Clone(gateways), func(g Gateway) bool { return r.UpTo(g.ID) >= upTo || !g.canTry() })
 	if len(fit) == 0 {
 		return RolloutStep{Action: machine.RolloutFinish}
 	}
@@ -114,5 +176,5 @@ func (t *trial) chooseFirst(r manifest.Rollout, gateways []Gateway) RolloutStep 
 		}
 		return -1
 	})
-	return RolloutStep{Action: machine.RolloutRelease, Nodes: []string{first.ID}}
+	return RolloutStep{Action: machine.RolloutRelease, Nodes: []string{first.ID}, upTo: upTo}
 }

@@ -64,6 +64,12 @@ func (g *Gateway) noteFailure(t *pb.TreeState, r manifest.Rollout) {
 	f := t.GetGateway().GetFailure()
 	g.hooked = len(t.GetHooks()) > 0 || t.GetHealth().GetBusy() || f != nil
 	g.failedBefore, g.stopped = f != nil && f.GetRevision() <= uint64(r.Base), f.GetStopped()
+	g.firstFailed = manifest.Revision(f.GetRevision())
+	for _, run := range t.GetHooks() {
+		if !run.GetOk() {
+			g.lastFailed = max(g.lastFailed, manifest.Revision(run.GetRevision()))
+		}
+	}
 }
 
 // judge notes how a gateway is with the newest revision that it may take, and reports whether it
@@ -81,7 +87,7 @@ func (g *Gateway) judge(t *pb.TreeState, r manifest.Rollout) (takesPart bool) {
 		g.Held, rev = true, min(rev, limit)
 	}
 	ended := g.placed >= rev && !h.GetBusy()
-	failed := slices.ContainsFunc(t.GetHooks(), func(run *pb.HookRun) bool { return !run.GetOk() && run.GetRevision() >= uint64(rev) })
+	failed := g.lastFailed >= rev || r.Rules.AuthorFirst && g.lastFailed > r.Base // a busy writer must not hide a failure
 	if ended || failed || h.GetRefused() >= uint64(rev) {
 		g.Failed = h.GetFailed()
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -32,6 +33,8 @@ type Gateway struct {
 	placed  manifest.Revision // the revision of its files; 0 if it is not known
 	healthy manifest.Revision // the last revision with which it was healthy; placed if it is not known
 
+	firstFailed, lastFailed manifest.Revision // of the files with which its hooks have failed, or 0
+
 	hooked       bool // it has run apply or health
 	failedBefore bool // it has been failing since before the rollout
 	stopped      bool // its process does not run
@@ -46,6 +49,10 @@ type RolloutStep struct {
 	Proven bool // the gateways were healthy with the newest revision for long enough
 
 	upTo manifest.Revision // the revision that is released; 0 is the newest
+	// failed is set if a gateway that went first has failed. The take-back waits if it would blame a revision after tried, unless that is 0.
+	failed  *fate.Failure
+	tried   manifest.Revision
+	verdict fate.Verdict
 }
 
 // NextRollout returns the next step of a rollout. gateways are the members that take part in it,

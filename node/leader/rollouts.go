@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/policy/fate"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -86,10 +88,36 @@ func (c *RolloutControl) advance(ctx context.Context, v manifest.View, step Roll
 			return
 		}
 		step = step.Spare(v, was)
+		log, ok := c.Log.(interface{ Format() uint32 }) // the released RolloutControl accepts logs without it
+		if ok && step.failed != nil && v.Rollout.Rules.AuthorFirst && log.Format() >= logformat.Retries {
+			c.takeBackGuilty(ctx, v, step, v.WayBack(was, 0))
+			return
+		}
 	}
 	if step.Action != 0 {
 		c.logStep(v, step, c.steer(ctx, v.Tree, v.Rollout.Epoch, step, nil))
 	}
+}
+
+// takeBackGuilty reverts a trial and commits its other changes again, with one command.
+func (c *RolloutControl) takeBackGuilty(ctx context.Context, v manifest.View, step RolloutStep, back []manifest.Change) {
+	f := *step.failed
+	for _, tree := range c.Log.Trees() {
+		if f.Since > 0 {
+			commits, _ := c.Log.Since(tree.Name, f.Since-1)
+			f.Log = append(f.Log, commits...)
+		}
+	}
+	commits, _ := c.Log.Since(v.Tree, v.Rollout.Base) // if there are newer ones than in v, the epoch is refused
+	step.Action, step.verdict = machine.RolloutRevert, fate.Judge(f, commits, back)
+	if step.tried != 0 && step.verdict.Blamed > step.tried {
+		return
+	}
+	receipts, err := c.secure(ctx, v, back)
+	if err == nil {
+		err = c.steer(ctx, v.Tree, v.Rollout.Epoch, step, receipts)
+	}
+	c.logStep(v, step, err)
 }
 
 // takeBack reverts the revisions that have failed. If the rollout goes on with earlier ones, it
@@ -126,8 +154,13 @@ func (c *RolloutControl) takeBack(ctx context.Context, v manifest.View) error {
 
 // steer commits a decision about an epoch of a rollout.
 func (c *RolloutControl) steer(ctx context.Context, tree string, epoch uint64, step RolloutStep, receipts []*pb.Receipt) error {
+	var retries []*pb.RolloutRetry
+	for _, r := range step.verdict.Retries {
+		how := &pb.CommitRetry{Of: uint64(r.Of), Kept: r.Kept, Whole: r.Whole}
+		retries = append(retries, &pb.RolloutRetry{Retry: how, Node: r.Node, Changes: r.Changes})
+	}
 	return commit(ctx, c.Log, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{
-		Tree: tree, Epoch: epoch, Node: string(c.Self), Receipts: receipts,
+		Tree: tree, Epoch: epoch, Node: string(c.Self), Receipts: receipts, FailedOn: step.verdict.FailedOn, Retries: retries,
 		Action: uint32(step.Action), Nodes: step.Nodes, Why: step.Why, Proven: step.Proven, UpTo: uint64(step.upTo),
 	}}})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -21,8 +22,7 @@ type trial struct {
 	reverts  []revert                     // oldest first
 	authored map[string]manifest.Revision // the newest revision that each node has made
 	edited   map[string]manifest.Revision // the same for edits in its tree
-	// firstEdits is the node with the first edit, and its last one before an edit of another node.
-	firstEdits manifest.ReleasedNode
+	commits  []manifest.Commit            // without their changes
 
 	names   map[string]string             // of the members, by id
 	seen    map[string]gatewayObservation // the members that may have a part of the change, by id
@@ -69,11 +69,11 @@ func (t *trial) note(commits []manifest.Commit, newest manifest.Revision) {
 			t.reverts = append(t.reverts, revert{revision: c.Revision, backTo: c.TakesBack - 1})
 		default:
 			t.authored[c.ID.Node] = c.Revision
-			if c.Origin.Kind != manifest.FromAPI {
-				if t.edited[c.ID.Node] = c.Revision; len(t.edited) == 1 {
-					t.firstEdits = manifest.ReleasedNode{Node: c.ID.Node, UpTo: c.Revision}
-				}
+			if fate.InPlace(c) {
+				t.edited[c.ID.Node] = c.Revision
 			}
+			c.Changes = nil
+			t.commits = append(t.commits, c)
 		}
 		t.read = c.Revision
 	}
@@ -203,6 +203,7 @@ func (t *trial) next(r manifest.Rollout, gateways []Gateway, now time.Time) Roll
 	if len(t.removed) > 0 && r.State == manifest.RolloutRunning {
 		first := slices.Min(slices.Collect(maps.Keys(t.removed)))
 		step = failure(r, t.removed[first].name+" got the change and was removed before it had proved healthy")
+		step.failed = &fate.Failure{Node: first, UpTo: t.removed[first].upTo, Gone: true}
 	}
 	if step.Action == machine.RolloutReturn && proven < r.Newest && r.BackTo() < proven {
 		// An edit came between a revert and its mark. The state machine would go back to the base.

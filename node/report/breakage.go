@@ -104,5 +104,9 @@ func (r *Report) takenBack(tree string) *status.TakenBack {
 	if c.Revision == 0 || time.Since(time.Unix(0, c.Time)) > takenBackShown {
 		return nil
 	}
-	return &status.TakenBack{From: uint64(c.TakesBack), By: uint64(c.Revision), Why: c.Message, Newest: later == 0}
+	kept := c.TakesBack
+	for _, ch := range c.Changes {
+		kept = max(kept, ch.Old.Revision)
+	}
+	return &status.TakenBack{From: uint64(kept), By: uint64(c.Revision), Why: c.Message, Newest: later == 0}
 }

@@ -3,6 +3,8 @@ package machine
 import (
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/policy/fate"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -23,15 +25,15 @@ func (s *state) wasEmpty(t *tree) bool {
 }
 
 // releaseLimit returns the revision up to which a release goes. Only the gateway that goes first can get less than the newest.
-func releaseLimit(r manifest.Rollout, asked manifest.Revision) manifest.Revision {
-	if r.Rules.AuthorFirst && len(r.Nodes) == 0 && asked > r.Base {
+func (s *state) releaseLimit(r manifest.Rollout, asked manifest.Revision) manifest.Revision {
+	if r.Rules.AuthorFirst && (len(r.Nodes) == 0 || s.has(logformat.Retries)) && asked > r.Base {
 		return min(asked, r.Newest)
 	}
 	return r.Newest
 }
 
 // pass releases the revisions up to one to all nodes. Later ones stay in the rollout.
-func (t *tree) pass(upTo manifest.Revision) *pb.Outcome {
+func (s *state) pass(t *tree, upTo manifest.Revision) *pb.Outcome {
 	r := *t.rollout
 	switch {
 	case !r.Rules.AuthorFirst || r.State == manifest.RolloutReturning || upTo <= r.Base:
@@ -42,24 +44,51 @@ func (t *tree) pass(upTo manifest.Revision) *pb.Outcome {
 		r.Base = upTo
 		r.Nodes = slices.DeleteFunc(slices.Clone(r.Nodes), func(n manifest.ReleasedNode) bool { return n.UpTo <= upTo })
 		t.setRollout(r, nil, 0)
+		s.nextTurn(t)
 	}
 	return accepted()
+}
+
+// nextTurn releases the next edits of a rollout to their author, if no gateway tries anything.
+func (s *state) nextTurn(t *tree) {
+	r := t.rollout
+	if r == nil || len(r.Nodes) > 0 || r.State != manifest.RolloutRunning || !s.has(logformat.Retries) {
+		return
+	}
+	var waiting []manifest.Commit
+	history, _ := s.since(r.Base)
+	for _, c := range history {
+		if c.about.Tree == t.info.GetName() {
+			waiting = append(waiting, c.about)
+		}
+	}
+	if turn := fate.Turn(waiting); s.members[turn.Node] != nil {
+		t.setRollout(*r, []string{turn.Node}, turn.UpTo)
+	}
 }
 
 // maxTakeBackSearch is how many of the newest revisions TakenBack searches.
 const maxTakeBackSearch = 1000
 
-// TakenBack returns the last commit with which a rollout took a change of a tree back, without its changes, and
-// the number of later commits of the tree. Its revision is 0 if there was none lately.
+// TakenBack returns the last commit with which a rollout took a change of a tree back, with the changes that were not tried
+// again, and the number of later changesets of the tree. Its revision is 0 if there was none lately.
 func (m *Machine) TakenBack(tree string) (last manifest.Commit, later int) {
 	m.mu.Lock()
 	history := m.history
 	m.mu.Unlock()
+	retried := map[manifest.Path]bool{}
 	for _, c := range slices.Backward(history[max(0, len(history)-maxTakeBackSearch):]) {
 		switch {
 		case c.about.Tree != tree:
 		case c.about.TakesBack != 0:
-			return c.about, later
+			c.changes = slices.DeleteFunc(slices.Clone(c.changes), func(ch keptChange) bool { return retried[ch.path] })
+			if len(c.changes) > 0 {
+				return c.commit(), later
+			}
+		case c.about.Retry.Of != 0:
+			for _, ch := range c.changes {
+				retried[ch.path] = true
+			}
 		default:
 			later++
 		}

@@ -23,18 +23,12 @@ func (m *Machine) TakeBackLost(complete func(tree string) manifest.Revision, has
 				changes = append(changes, manifest.Change{Path: p, Expect: is.Revision, New: e})
 			}
 		}
-		inOrder(changes)
-		w := changesetApplier{nodes: t.nodes.Clone(), revision: m.revision + 1, author: author}
-		if w.all(changes); len(w.committed) == 0 { // it refuses to remove a directory that has later files
+		w := m.applied(t, author, changes)
+		if len(w.committed) == 0 { // it refuses to remove a directory that has later files
 			continue
 		}
-		t.nodes, t.shared = w.nodes, nil
-		commit := manifest.Commit{
-			Revision: w.revision, ID: manifest.ChangesetID{Node: author}, Tree: name, Time: now,
-			Origin:  manifest.Origin{Kind: manifest.FromAPI, ID: "takeover"},
-			Message: fmt.Sprintf("take revision %d back, because its content was lost with the voter; deploy it again", first),
-		}
-		m.commit(commit, w.committed)
+		why := fmt.Sprintf("take revision %d back, because its content was lost with the voter; deploy it again", first)
+		commit := m.commitApplied(t, w, "takeover", manifest.Commit{Time: now, Message: why})
 		m.rollOut(t, commit, nil)
 	}
 }

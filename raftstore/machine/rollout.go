@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -111,6 +112,7 @@ func (t *tree) setRollout(r manifest.Rollout, nodes []string, upTo manifest.Revi
 			r.Nodes = append(r.Nodes, manifest.ReleasedNode{Node: id, UpTo: upTo})
 		}
 	}
+	r.Staying = without(r.Staying, nodes...)
 	t.rolloutEpochs++
 	r.Epoch = t.rolloutEpochs
 	t.rollout = &r
@@ -128,7 +130,7 @@ func (s *state) steerRollout(c *pb.SteerRollout, now int64) *pb.Outcome {
 		return refuse(CodeRollout, "tree %q has no rollout: all nodes may take everything", c.GetTree())
 	case c.GetEpoch() != 0 && c.GetEpoch() != t.rollout.Epoch:
 		return refuse(CodeRollout, "the rollout of tree %q has gone on", c.GetTree())
-	case !validMessage(c.GetWhy()):
+	case !validMessage(c.GetWhy()) || !validText(c.GetFailedOn()):
 		return refuse(CodeMalformed, "a reason has at most %d bytes of UTF-8", maxMessage)
 	}
 	next := *t.rollout
@@ -143,11 +145,11 @@ func (s *state) steerRollout(c *pb.SteerRollout, now int64) *pb.Outcome {
 		if c.GetProven() {
 			next.Proven = next.Newest
 		}
-		t.setRollout(next, c.GetNodes(), releaseLimit(next, manifest.Revision(c.GetUpTo())))
+		t.setRollout(next, c.GetNodes(), s.releaseLimit(next, manifest.Revision(c.GetUpTo())))
 	case RolloutFinish:
 		t.rollout = nil
 	case RolloutPass:
-		return t.pass(manifest.Revision(c.GetUpTo()))
+		return s.pass(t, manifest.Revision(c.GetUpTo()))
 	case RolloutRevert:
 		return s.revert(t, c, now)
 	case RolloutPause:
@@ -172,26 +174,26 @@ func (s *state) steerRollout(c *pb.SteerRollout, now int64) *pb.Outcome {
 // that have failed. If earlier ones of the rollout were proven, it goes on with those.
 func (s *state) revert(t *tree, c *pb.SteerRollout, now int64) *pb.Outcome {
 	r, backTo := *t.rollout, t.rollout.BackTo()
-	changes := manifest.View{Revision: s.revision, Manifest: t.nodes}.WayBack(s.asOf(t, backTo), now)
+	failed := manifest.View{Tree: t.info.GetName(), Revision: s.revision, Manifest: t.nodes, Rollout: t.rollout}
+	changes := failed.WayBack(s.asOf(t, backTo), now)
 	if o := s.receiptsSuffice(changes, c.GetReceipts()); o != nil {
 		return o
 	}
-	inOrder(changes)
-	w := changesetApplier{nodes: t.nodes.Clone(), revision: s.revision + 1, author: c.GetNode()}
-	w.all(changes)
+	w := s.applied(t, c.GetNode(), changes)
 	if len(w.refused) > 0 {
 		return refuse(CodeRollout, "%s cannot be taken back: %s", w.refused[0].Path, w.refused[0].Reason)
 	}
+	back := manifest.Commit{Time: now, Message: c.GetWhy(), TakesBack: backTo + 1}
+	var retries []*pb.RolloutRetry
+	if s.has(logformat.Retries) {
+		back.FailedOn, retries = c.GetFailedOn(), c.GetRetries()
+	}
 	if len(w.committed) > 0 {
-		t.nodes, t.shared = w.nodes, nil
-		s.commit(s.worded(manifest.Commit{
-			Revision: w.revision, ID: manifest.ChangesetID{Node: c.GetNode()}, Tree: t.info.GetName(), Time: now,
-			Origin:  manifest.Origin{Kind: manifest.FromAPI, ID: RolloutAuthor},
-			Message: c.GetWhy(), TakesBack: backTo + 1,
-		}), w.committed)
+		s.commitApplied(t, w, RolloutAuthor, back)
 	}
 	t.rollout = nil
 	if backTo == r.Base {
+		s.retryAll(failed, retries, now)
 		return accepted()
 	}
 	var had []string
@@ -224,6 +226,9 @@ func (s *state) neededHistory() manifest.Revision {
 	for _, t := range s.trees {
 		if t.rollout != nil {
 			first = min(first, t.rollout.Base+1)
+			for _, n := range t.rollout.Staying {
+				first = min(first, n.UpTo+1)
+			}
 		}
 	}
 	return first
@@ -235,7 +240,7 @@ func (t *tree) leaveRollout(node string) {
 		return
 	}
 	next := *t.rollout
-	next.Nodes = slices.DeleteFunc(slices.Clone(next.Nodes), func(n manifest.ReleasedNode) bool { return n.Node == node })
+	next.Nodes = without(next.Nodes, node)
 	t.setRollout(next, nil, 0)
 }
 
@@ -251,6 +256,9 @@ func (f *Frozen) writeRollouts(w snapshotWriter) {
 		}
 		for _, n := range r.Nodes {
 			out.Nodes = append(out.Nodes, &pb.ReleasedNode{Node: n.Node, UpTo: uint64(n.UpTo)})
+		}
+		for _, n := range r.Staying {
+			out.Staying = append(out.Staying, &pb.ReleasedNode{Node: n.Node, UpTo: uint64(n.UpTo)})
 		}
 		w.put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Rollout{Rollout: out}})
 	}
@@ -277,6 +285,9 @@ func (r *stateRestorer) addRollout(m *pb.SnapshotRollout) error {
 			return fmt.Errorf("a rollout of tree %q with a malformed node", m.GetTree())
 		}
 		to.Nodes = append(to.Nodes, manifest.ReleasedNode{Node: n.GetNode(), UpTo: upTo})
+	}
+	for _, n := range m.GetStaying() {
+		to.Staying = append(to.Staying, manifest.ReleasedNode{Node: n.GetNode(), UpTo: manifest.Revision(n.GetUpTo())})
 	}
 	t.rollout = &to
 	return nil

@@ -107,8 +107,18 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 		rev.own = rev.mount || !l.progress.afterPowerLoss || w.proposal.entry != nil && w.proposal.entry.Same(ch.New) ||
 			l.progress.refused[checksum(ch.Path, ch.New)]
 	}
-	w.news.chain = append(w.news.chain, rev)
+	w.extendChain(rev, c.Retry)
 	l.markRemoteChange(ch.Path, c.Revision)
+}
+
+// extendChain adds a revision. One that keeps this disk's file cancels its take-back, so that a further edit is no conflict.
+func (w *work) extendChain(rev pathRevision, retry manifest.Retry) {
+	if last := len(w.news.chain) - 1; retry.Kept && rev.self && last >= 0 && w.news.chain[last].revision == retry.Of {
+		back := w.news.chain[last]
+		rev.old, rev.was, rev.own, rev.sent = back.old, back.was, true, false
+		w.news.chain = w.news.chain[:last]
+	}
+	w.news.chain = append(w.news.chain, rev)
 }
 
 // markRemoteChange marks a path that the log has changed.

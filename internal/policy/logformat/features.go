@@ -2,3 +2,6 @@ package logformat
 
 // CommitLocks is the format from which a commit names the locks that its author's node held.
 const CommitLocks = 8
+
+// Retries is the format from which a take-back commits innocent changes again, and a pass hands the turn to the next author.
+const Retries = 8

@@ -1,0 +1,162 @@
+package fate
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+const (
+	// maxGuesses is how many take-backs may leave files on a broken gateway. The next one takes all.
+	maxGuesses = 3
+	// busyCommits is how many commits of one trial show that a program writes a file all the time, such as a deny list.
+	busyCommits = 3
+)
+
+// Failure is what is known about the gateway on which a trial has failed.
+type Failure struct {
+	Node  string
+	UpTo  manifest.Revision // the newest revision that it could take
+	Since manifest.Revision // of the files with which it first failed, or 0
+	Gone  bool              // it can try nothing any more
+	// Log has the commits of all trees from Since on, those of each tree in order.
+	Log []manifest.Commit
+}
+
+// Retry is a commit that undoes a part of a take-back. Its Of is 0 for the take-back of the same verdict.
+type Retry struct {
+	manifest.Retry
+	Node    string
+	Changes []uint32 // positions among the take-back's changes, sorted by path
+}
+
+// Verdict says what follows a take-back.
+type Verdict struct {
+	Retries  []Retry
+	FailedOn string            // see manifest.Commit
+	Blamed   manifest.Revision // the newest revision with a change that is not tried again
+}
+
+// Judge decides about the commits of a failed trial. back has the changes that undo them, sorted by path.
+// Each verdict gives up at least one of the changes that the gateway has.
+func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verdict) {
+	var tried, queued, published []*group
+	for _, g := range groupsOf(back, commits) {
+		switch c := g.last(); {
+		case max(g.oldest, g.commits[0].Revision) <= f.UpTo || c.ID.Node == f.Node && InPlace(*c):
+			tried = append(tried, g)
+		case InPlace(*c):
+			queued = append(queued, g)
+		default:
+			published = append(published, g)
+		}
+	}
+	blamed := len(tried)
+	acquitted, guesses := f.acquitted()
+	if !f.Gone && guesses < maxGuesses && blamed > 0 {
+		blamed, v.FailedOn = f.sortSuspects(tried), f.Node
+	}
+	for _, g := range tried[:blamed] {
+		v.Blamed = max(v.Blamed, g.last().Revision)
+	}
+	for _, g := range tried[blamed:] {
+		v.retry(g, f.Node, true)
+	}
+	slices.SortStableFunc(queued, func(a, b *group) int { return cmp.Compare(a.last().ID.Node, b.last().ID.Node) }) // one turn for each
+	for _, g := range slices.Concat(queued, published) {
+		v.retry(g, g.last().ID.Node, InPlace(*g.last()))
+	}
+	v.Retries = append(v.Retries, acquitted...)
+	return v
+}
+
+func (v *Verdict) retry(g *group, node string, kept bool) {
+	how := manifest.Retry{Kept: kept, Whole: slices.ContainsFunc(g.commits, func(c *manifest.Commit) bool { return isWhole(*c) })}
+	if last := len(v.Retries) - 1; last >= 0 && !how.Whole && v.Retries[last].Retry == how && v.Retries[last].Node == node {
+		v.Retries[last].Changes = append(v.Retries[last].Changes, g.changes...)
+		return
+	}
+	v.Retries = append(v.Retries, Retry{how, node, g.changes})
+}
+
+// sortSuspects puts the most likely cause first, and returns how many groups to blame. That is one,
+// unless too many were changed together to guess among them.
+func (f Failure) sortSuspects(tried []*group) int {
+	innocence := func(a, b *group) int {
+		return cmp.Or(cmp.Compare(min(len(a.commits)/busyCommits, 1), min(len(b.commits)/busyCommits, 1)),
+			cmp.Compare(max(a.commits[0].Revision, f.Since), max(b.commits[0].Revision, f.Since)))
+	}
+	slices.SortStableFunc(tried, func(a, b *group) int {
+		return cmp.Or(innocence(a, b), cmp.Compare(b.commits[0].Revision, a.commits[0].Revision), cmp.Compare(a.rested, b.rested))
+	})
+	together := 1
+	for together < len(tried) && innocence(tried[0], tried[together]) == 0 && tried[0].commits[0] == tried[together].commits[0] {
+		together++
+	}
+	if together > maxGuesses {
+		return together
+	}
+	return 1
+}
+
+// acquitted returns the changes whose take-back has not repaired the gateway, and the number of such take-backs.
+func (f Failure) acquitted() (retries []Retry, guesses int) {
+	for i, c := range f.Log {
+		if c.FailedOn != f.Node {
+			continue
+		}
+		guesses++
+		if changes := givenUp(c, f.Log[i+1:]); len(changes) > 0 {
+			retries = append(retries, Retry{manifest.Retry{Of: c.Revision, Whole: true}, f.Node, changes})
+		}
+	}
+	return retries, guesses
+}
+
+// givenUp returns the changes of a take-back that no retry has undone. It returns none if one of their files was changed since.
+func givenUp(back manifest.Commit, later []manifest.Commit) (changes []uint32) {
+	retried := map[manifest.Path]bool{} // by the next commit of the path
+	for _, c := range slices.Backward(later) {
+		for _, ch := range c.Changes {
+			if c.Tree == back.Tree {
+				retried[ch.Path] = c.Retry.Of == back.Revision
+			}
+		}
+	}
+	for i, ch := range ByPath(back) {
+		if again, changed := retried[ch.Path]; !changed {
+			changes = append(changes, uint32(i))
+		} else if !again && !ch.Old.Entry.IsDir() {
+			return nil
+		}
+	}
+	return changes
+}
+
+// ByPath returns the changes of a take-back in the order to which Retry.Changes refers.
+func ByPath(c manifest.Commit) []manifest.Committed {
+	return slices.SortedFunc(slices.Values(c.Changes), func(a, b manifest.Committed) int { return manifest.Compare(a.Path, b.Path) })
+}
+
+// InPlace reports whether the node of a commit has its files already.
+func InPlace(c manifest.Commit) bool { return c.Origin.Kind != manifest.FromAPI || c.Retry.Kept }
+
+// Turn returns how far the next trial of some waiting commits goes, and who has these files already. If nobody has, Node is "".
+// The state machine calls it, so another result needs another log format.
+func Turn(waiting []manifest.Commit) (turn manifest.ReleasedNode) {
+	for _, c := range waiting {
+		switch {
+		case c.Retry.Of != 0 && !c.Retry.Kept: // it is tried alone
+			turn.UpTo = cmp.Or(turn.UpTo, c.Revision)
+			return turn
+		case InPlace(c) && turn.Node != "" && turn.Node != c.ID.Node:
+			return turn
+		case InPlace(c):
+			turn = manifest.ReleasedNode{Node: c.ID.Node, UpTo: c.Revision}
+		case turn.Node == "":
+			turn.UpTo = c.Revision
+		}
+	}
+	return turn
+}
