@@ -93,14 +93,12 @@ func (r *CARotation) Run(ctx context.Context) error {
 }
 
 func (r *CARotation) step(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
-	defer cancel()
 	a := r.Log.Authorities()
 	if a.Also == nil {
 		return nil
 	}
 	step, _, dead := NextCAStep(a, r.Certs())
-	cmd := &pb.Command{Format: r.Log.Format()}
+	cmd := &pb.Command{}
 	switch step {
 	case caUse:
 		cmd.Do = &pb.Command_UseAuthority{UseAuthority: &pb.UseAuthority{Fingerprint: a.Also.Fingerprint}}
@@ -109,11 +107,7 @@ func (r *CARotation) step(ctx context.Context) error {
 	default:
 		return nil
 	}
-	out, _, err := r.Log.ApplyLocal(ctx, cmd)
-	if err == nil {
-		err = machine.OutcomeErr(out)
-	}
-	if err != nil {
+	if err := commitAsLeader(ctx, r.Log, cmd); err != nil {
 		return err
 	}
 	if step == caUse {

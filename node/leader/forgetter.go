@@ -81,11 +81,7 @@ func (f *Forgetter) due() func(context.Context) error {
 func (f *Forgetter) waive(ctx context.Context, m Absence) error {
 	member := machine.FromMember(m.Member)
 	member.Format = logformat.Max
-	put := &pb.Command_PutMember{PutMember: &pb.PutMember{Member: member}}
-	out, _, err := f.Log.ApplyLocal(ctx, &pb.Command{Format: f.Log.Format(), Do: put})
-	if err == nil {
-		err = machine.OutcomeErr(out)
-	}
+	err := commitAsLeader(ctx, f.Log, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: member}}})
 	if err == nil {
 		f.Logger.Warn("the format of the log no longer waits for a dead member; upgrade that node before you start it again",
 			"name", m.Name, "silent_for", m.Silence.Round(time.Second).String())

@@ -8,7 +8,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // formatLog is what FormatUpgrade needs of the log.
@@ -40,21 +39,16 @@ func (u *FormatUpgrade) Run(ctx context.Context) error {
 }
 
 func (u *FormatUpgrade) step(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
-	defer cancel()
 	active := u.Log.Format()
 	to, _ := NextFormat(active, logformat.Max, u.Log.Members())
 	if to <= active {
 		return nil
 	}
-	out, _, err := u.Log.ApplyLocal(ctx, &pb.Command{Format: active, Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: to}}})
-	if err == nil {
-		err = machine.OutcomeErr(out)
-	}
+	err := commitAsLeader(ctx, u.Log, &pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: to}}})
 	if err == nil {
 		// This is the first command in the new format. An older program finds it when it
 		// starts (raftstore.Peek), and refuses the log.
-		_, _, err = u.Log.ApplyLocal(ctx, &pb.Command{Format: to, Do: &pb.Command_Noop{Noop: &pb.Noop{}}})
+		err = commitAsLeader(ctx, u.Log, &pb.Command{Do: &pb.Command_Noop{Noop: &pb.Noop{}}})
 	}
 	if err == nil {
 		u.Logger.Info("every member understands a newer format of the log: it is used from now on; older versions cannot take part any more", "from", active, "to", to)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 const (
@@ -63,11 +62,7 @@ func (s *VoterControl) reaches(ctx context.Context, id cluster.NodeID) bool {
 func (s *VoterControl) setSeat(ctx context.Context, id cluster.NodeID, role cluster.Role) error {
 	set := &pb.Command_SetRole{SetRole: &pb.SetRole{Id: string(id), Role: string(role), Automatic: true}}
 	log, _ := s.unattendedLog() // the caller has checked it
-	out, _, err := log.ApplyLocal(ctx, &pb.Command{Format: log.Format(), Do: set})
-	if err != nil {
-		return err
-	}
-	return machine.OutcomeErr(out)
+	return commitAsLeader(ctx, log, &pb.Command{Do: set})
 }
 
 // HoldsSeat reports whether a member of Raft counts towards members_max. One that has just joined

@@ -6,7 +6,9 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 const (
@@ -57,6 +59,18 @@ func eachTermAnd(ctx context.Context, wake <-chan struct{}, self cluster.NodeID,
 		case <-wake:
 		}
 	}
+}
+
+// commitAsLeader commits a command in the active format if this node still leads. It also fails if the cluster refuses the command.
+func commitAsLeader(ctx context.Context, log seatLog, cmd *pb.Command) error {
+	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
+	defer cancel()
+	cmd.Format = log.Format()
+	out, _, err := log.ApplyLocal(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	return machine.OutcomeErr(out)
 }
 
 // silentSince returns the time from which a member counts as silent. heard is when it last answered.

@@ -70,57 +70,33 @@ const (
 )
 
 func (c Code) String() string {
-	switch c {
-	case Done:
-		return "done"
-	case CodeMalformed:
-		return "malformed command"
-	case CodeFormat:
-		return "unknown command format"
-	case CodeUnknownTree:
-		return "unknown tree"
-	case CodeNotMember:
-		return "not a member"
-	case CodeReceipts:
-		return "too few receipts"
-	case CodeStale:
-		return "stale sequence"
-	case CodeParts:
-		return "missing parts"
-	case CodeTooLarge:
-		return "changeset too large"
-	case CodeTokenUnknown:
-		return "unknown token"
-	case CodeTokenExpired:
-		return "expired token"
-	case CodeTokenUsedUp:
-		return "token used up"
-	case CodeTokenSecret:
-		return "wrong token secret"
-	case CodeNameTaken:
-		return "name taken"
-	case CodeRemoved:
-		return "removed member"
-	case CodeMemberExists:
-		return "member exists"
-	case CodeInitialized:
-		return "already initialized"
-	case CodeSecret:
-		return "invalid join secret"
-	case CodeAuthority:
-		return "not this CA's turn"
-	case CodeMount:
-		return "not this mount's state"
-	case CodeTarget:
-		return "not this target's state"
-	case CodePlaceTaken:
-		return "place taken"
-	case CodeRules:
-		return "rules changed meanwhile"
-	case CodeRollout:
-		return "not this rollout's state"
+	names := map[Code]string{
+		Done:             "done",
+		CodeMalformed:    "malformed command",
+		CodeFormat:       "unknown command format",
+		CodeUnknownTree:  "unknown tree",
+		CodeNotMember:    "not a member",
+		CodeReceipts:     "too few receipts",
+		CodeStale:        "stale sequence",
+		CodeParts:        "missing parts",
+		CodeTooLarge:     "changeset too large",
+		CodeTokenUnknown: "unknown token",
+		CodeTokenExpired: "expired token",
+		CodeTokenUsedUp:  "token used up",
+		CodeTokenSecret:  "wrong token secret",
+		CodeNameTaken:    "name taken",
+		CodeRemoved:      "removed member",
+		CodeMemberExists: "member exists",
+		CodeInitialized:  "already initialized",
+		CodeSecret:       "invalid join secret",
+		CodeAuthority:    "not this CA's turn",
+		CodeMount:        "not this mount's state",
+		CodeTarget:       "not this target's state",
+		CodePlaceTaken:   "place taken",
+		CodeRules:        "rules changed meanwhile",
+		CodeRollout:      "not this rollout's state",
 	}
-	return fmt.Sprintf("code(%d)", uint32(c))
+	return cmp.Or(names[c], fmt.Sprintf("code(%d)", uint32(c)))
 }
 
 // OutcomeError is the error for an outcome other than Done.
