@@ -35,6 +35,7 @@ func expectations() map[string]verb {
 				return nil
 			})
 		}},
+		"waits": {"TREE STAGE CAUSE [WITHIN]", (*session).waits},
 		"says": {"TEXT", func(s *session, args []string) error {
 			if !strings.Contains(s.output, args[0]) {
 				return fmt.Errorf("the last command of this line has not printed %q", args[0])

@@ -18,7 +18,6 @@ func knownFailures() []knownFailure {
 	return []knownFailure{
 		{"innocent-change-taken-back", []rule{ruleInnocent}, []fact{authorFirst, harmWritten}},
 		{"typo-takes-back-an-earlier-change", []rule{ruleInnocent}, []fact{authorFirst, typoWritten}},
-		{"bad-edit-of-a-lone-gateway", []rule{ruleBad}, []fact{authorFirst, onlyOnAuthor}},
 	}
 }
 

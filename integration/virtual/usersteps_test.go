@@ -18,6 +18,7 @@ func userVerbs() map[string]verb {
 	return map[string]verb{
 		"write":    {"FILES TEXT", func(s *session, args []string) error { return s.edit(args[0], args[1]) }},
 		"remove":   {"FILES", func(s *session, args []string) error { return s.edit(args[0], "") }},
+		"churn":    {"FILE SECONDS [SECONDS_BEHIND]", (*session).churn},
 		"publish":  {"FILE TEXT [FLAG...]", (*session).publish},
 		"gatesync": {"COMMAND [ARGUMENT...]", (*session).command},
 	}

@@ -1,11 +1,15 @@
-// Package gateway keeps the record of what the gateway beside one tree has, and decides which
-// hook runs next.
+// Package gateway plans the changes of one gateway: what its trees propose and place, which check and
+// which hook runs, and why the rest waits.
 //
-// The record has three stages. The files on the disk are placed. They are loaded when `apply` has
-// succeeded with them, and healthy when `health` has succeeded after that. A Tracker works to make
+// A Planner has the facts of all trees that the gateway reads. A change passes three stages, each with its
+// file: propose.go, place.go and load.go. wait.go lists the causes for which it can wait, and trial.go says
+// what the gateway's health proves.
+//
+// Each tree has a Tracker with a stored record. The files on the disk are placed. They are loaded when `apply`
+// has succeeded with them, and healthy when `health` has succeeded after that. A Tracker works to make
 // the three equal, whatever happened in between. It compares states and reads no events, so a
 // restart or a kill loses nothing. A failure lasts until the same hook succeeds.
 //
-// The package is pure. Package node/release runs the hooks and saves the record; integration/sim
-// does the same on virtual time. One goroutine at a time may use a Tracker.
+// The package reads no clock, disk or network. Package node/release collects the facts and carries out
+// the plan. One goroutine at a time may use a Planner and its trees.
 package gateway

@@ -23,6 +23,8 @@ type Failure struct {
 	// ByChange is true if the gateway was healthy until it got these files.
 	ByChange bool    `json:"by_change,omitempty"`
 	Process  Process `json:"process,omitempty"` // at the last failure
+	// ByEdit is true if, with ByChange, each reload since then has read an edit or a change on trial.
+	ByEdit bool `json:"by_edit,omitempty"`
 }
 
 // Lasts reports whether there is a failure.
@@ -37,6 +39,7 @@ func (t *Tracker) noteFailure(now time.Time, hook Hook, process Process) {
 			// The gateway may have been stopped long ago, unless a probe or a reload shows that it ran.
 			ran := t.seenHealthy && (hook == Health || t.hooks.HealthEvery > 0) || hook == Health && t.hooks.Apply != ""
 			r.Failure.ByChange = ran && r.Healthy.Generation > 0
+			r.Failure.ByEdit = r.Failure.ByChange && t.readUnproven && process != Stopped
 		}
 		if process != Stopped && t.suspectsNewerFiles() {
 			r.Failure.Revision++

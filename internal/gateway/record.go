@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -94,4 +95,27 @@ func (r Record) Differs(saved Record) bool {
 	}
 	r.Apply, r.Health = saved.Apply, saved.Health
 	return r != saved
+}
+
+// MaxReasonLines is how many lines of a program's output are shown as the reason.
+const MaxReasonLines = 5
+
+// Text returns why a program has failed, in one line.
+func (r Run) Text() string {
+	lines := strings.Split(strings.TrimSpace(r.Output), "\n")
+	if lines[0] == "" {
+		return r.Why
+	}
+	return r.Why + ": " + strings.Join(lines[max(0, len(lines)-MaxReasonLines):], "; ")
+}
+
+// WhyFailed says which of apply and health has failed last, and why. It returns "" if none has.
+func (r Record) WhyFailed() string {
+	switch {
+	case r.Apply.Failed():
+		return "apply has failed: " + r.Apply.Text()
+	case r.Health.Failed():
+		return "the gateway is not healthy: " + r.Health.Text()
+	}
+	return ""
 }

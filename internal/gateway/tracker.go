@@ -2,11 +2,10 @@ package gateway
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/backoff"
-	"github.com/gatesync/gatesync/internal/policy/repair"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
@@ -69,6 +68,17 @@ type Tracker struct {
 	repeated bool      // a write during `apply` has made it due again, and the files have not changed since
 	masked   bool      // a failing gateway on trial has reloaded while the tree changed, so an edit may hide the cause
 
+	// failingAcross is when `health` began to fail with earlier files, whose deadline still counts.
+	failingAcross time.Time
+	readUnproven  bool // unproven, when `apply` last began
+
+	// The Planner sets these.
+	delayed   bool              // `apply` must not run yet
+	gathering bool              // it runs only if another tree needs it, too
+	urgent    bool              // it does not wait for rest
+	unproven  bool              // a tree has edits, or a change on trial
+	trialFrom manifest.Revision // the first revision on trial, or 0
+
 	onTrial         bool   // as Next was last told
 	seenHealthy     bool   // `health` has succeeded
 	uncommittedUpTo uint64 // the newest generation that had uncommitted edits
@@ -81,9 +91,6 @@ func New(hooks Hooks, saved Record) *Tracker {
 
 // Record returns the present record.
 func (t *Tracker) Record() Record { return t.record }
-
-// Running reports whether a hook has begun and not finished.
-func (t *Tracker) Running() bool { return t.running != "" }
 
 // Observe notes which files the disk has now.
 func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
@@ -161,29 +168,11 @@ func (t *Tracker) Waits() string {
 	if t.record.Loaded.Generation == t.record.Placed.Generation || t.hooks.Apply == "" {
 		return ""
 	}
-	return cmp.Or(Obstacle(t.disk), t.blocked)
-}
-
-// SetHealthTimes replaces Hooks.HealthAfter and Hooks.HealthTimeout.
-func (t *Tracker) SetHealthTimes(after, timeout time.Duration) {
-	t.hooks.HealthAfter, t.hooks.HealthTimeout = after, timeout
+	return cmp.Or(Obstacle(t.disk).Why, t.blocked)
 }
 
 // Block notes the Obstacle of another tree that the gateway reads, or "".
 func (t *Tracker) Block(why string) { t.blocked = why }
-
-// Obstacle says why the gateway must not read a tree now, or returns "".
-func Obstacle(disk loop.Placement) string {
-	switch {
-	case disk.AwaitsPair:
-		return fmt.Sprintf("%q %s", disk.Refused, repair.AwaitsPair)
-	case disk.Refused != "":
-		return fmt.Sprintf("the check refuses the local edit of %q", disk.Refused)
-	case disk.Missing > 0:
-		return fmt.Sprintf("the tree lacks %d paths whose deletion is held", disk.Missing)
-	}
-	return ""
-}
 
 // Next returns the hook that must run now. If there is none, it returns when to ask again, or the
 // zero time if only a change of the tree can make one due. onTrial is true while a rollout needs
@@ -195,6 +184,9 @@ func (t *Tracker) Next(now time.Time, onTrial bool) (run Hook, askAt time.Time) 
 	t.masked, t.onTrial = t.masked && onTrial, onTrial
 	healthAt, healthDue := t.healthAt(onTrial)
 	applyAt, applyDue := t.applyAt()
+	if t.gathering {
+		applyAt, applyDue = time.Time{}, false
+	}
 	// New files may be what makes the gateway healthy, so only the first run of `health` goes
 	// before them. That run lets the record advance in a tree that changes all the time.
 	// A correction does not wait until the gateway has switched, but that happens only once in a row.
@@ -212,14 +204,27 @@ func (t *Tracker) Next(now time.Time, onTrial bool) (run Hook, askAt time.Time) 
 	return "", applyAt
 }
 
+// share lets a hook that begins for another tree count for this one, if it would have to run later.
+func (t *Tracker) share(now time.Time, hook Hook, onTrial bool) {
+	_, applyDue := t.applyAt()
+	_, healthDue := t.healthAt(onTrial)
+	needed := hook == Apply && applyDue && t.hooks.Apply != "" || hook == Health && healthDue && t.hooks.Health != "" && !now.Before(t.switchAt)
+	if t.running == "" && t.known && needed {
+		t.onTrial = onTrial
+		t.begin(now, hook, onTrial)
+	}
+}
+
 // applyAt returns when `apply` has to run.
 func (t *Tracker) applyAt() (at time.Time, due bool) {
 	r, quiet := t.record, cmp.Or(t.hooks.Quiet, quietPeriod)
 	switch {
-	case r.Loaded.Generation == r.Placed.Generation, t.Waits() != "":
+	case r.Loaded.Generation == r.Placed.Generation, t.Waits() != "", t.delayed:
 		return time.Time{}, false
 	case r.Apply.Failed() && r.Apply.Files.Generation == r.Placed.Generation:
 		return t.retryAt(), true
+	case t.urgent:
+		return t.changedAt, true
 	case t.disk.Changing && !t.disk.OnlyUncommitted || t.changedAt.Add(quiet).After(t.dueSince.Add(maxDelay)):
 		return t.dueSince.Add(maxDelay), true
 	}
@@ -265,7 +270,8 @@ func (t *Tracker) begin(now time.Time, hook Hook, onTrial bool) (Hook, time.Time
 		t.files, t.dueSince, command = r.Placed, time.Time{}, t.hooks.Apply
 		r.Dirty, r.Temporary = r.Dirty || t.disk.Changing, r.Temporary || t.disk.Temporary
 		failing := t.masked || r.Apply.Failed() || r.Health.Failed() || !r.FailingSince.IsZero()
-		t.masked = failing && onTrial && t.disk.Changing
+		t.readUnproven, r.Failure.ByEdit = t.unproven, r.Failure.ByEdit && t.unproven
+		t.masked = failing && onTrial && t.disk.Changing && max(r.Loaded.Revision, r.Ended().Revision) >= t.trialFrom
 	} else if onTrial {
 		t.failures = 0 // a rollout asks every second, which must not lengthen the retry delay after it
 	}
@@ -291,23 +297,27 @@ func (t *Tracker) finish(now time.Time, result *Run) {
 	}
 	t.running, t.lastEnd = "", now
 	switch {
-	case hook == Apply && result.Failed() && t.disk.Refused != "":
+	case hook == Apply && result.Failed() && (t.disk.Refused != "" || t.blocked != ""):
 		// The refused edit is the likely cause, so this says nothing about the committed files.
 	case hook == Apply && result.Failed():
 		r.Apply = result
 		t.noteFailure(now, Apply, result.Process)
 		t.failures++
 	case hook == Apply:
+		t.carryDeadline()
 		r.Apply, r.Loaded, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
 		if t.switchAt = now.Add(t.switchDelay(result)); result == nil { // the gateway finds the files by itself
 			t.switchAt = t.changedAt.Add(t.switchDelay(nil))
 		}
+	case !result.Failed() && t.masked && t.urgent: // those edits wait for the end of this trial
+		t.healthFailed(now, &Run{Files: t.files, At: now, Why: "it has recovered only with later edits"})
 	case !result.Failed() && t.masked && t.disk.Changing:
 		// The recovery counts only when the edits are committed, or the rollout would release the files that have failed.
 		r.FailingSince, t.switchAt, t.skipped = time.Time{}, now.Add(healthInterval), false
+		t.failingAcross = time.Time{}
 	case !result.Failed():
 		r.Health, r.Healthy, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
-		r.Failure, t.seenHealthy = Failure{}, true
+		r.Failure, t.seenHealthy, t.failingAcross = Failure{}, true, time.Time{}
 	default:
 		t.healthFailed(now, result)
 	}
@@ -321,6 +331,21 @@ func (t *Tracker) switchDelay(apply *Run) time.Duration {
 	return t.hooks.UnseenDelay
 }
 
+// carryDeadline keeps a reload from giving a failing gateway more time. A new trial gets its own time, and so does
+// a repair after the verdict.
+func (t *Tracker) carryDeadline() {
+	r := t.record
+	t.failingAcross = cmp.Or(t.failingAcross, r.FailingSince)
+	if r.Failure.Process == Stopped || t.onTrial && r.Loaded.Revision < t.trialFrom || !t.onTrial && r.Health.Failed() {
+		t.failingAcross = time.Time{}
+	}
+}
+
+// Overdue reports whether `health` has failed for too long in this trial, even if the newest files are not tried yet.
+func (t *Tracker) Overdue() bool {
+	return t.onTrial && t.record.Health.Failed() && !t.failingAcross.IsZero() && !t.record.Health.At.Before(t.failingAcross)
+}
+
 // healthFailed records a failure of `health` once the gateway has had its time.
 func (t *Tracker) healthFailed(now time.Time, result *Run) {
 	r := &t.record
@@ -330,7 +355,7 @@ func (t *Tracker) healthFailed(now time.Time, result *Run) {
 	failedBefore := r.Health.Failed() && r.Health.Files.Generation == t.files.Generation
 	t.noteFailure(now, Health, result.Process)
 	stoppedAtRest := result.Process == Stopped && !t.onTrial && r.Healthy.Generation == t.files.Generation
-	if failedBefore || stoppedAtRest || now.Add(healthInterval).After(r.FailingSince.Add(t.hooks.HealthTimeout)) {
+	if failedBefore || stoppedAtRest || now.Add(healthInterval).After(cmp.Or(t.failingAcross, r.FailingSince).Add(t.hooks.HealthTimeout)) {
 		r.Health = result
 		t.failures++
 	}
@@ -343,6 +368,13 @@ func (t *Tracker) Retry(now time.Time) bool {
 		t.newGeneration(now)
 	}
 	return failed
+}
+
+// Started makes failed hooks due at once if the gateway was stopped.
+func (t *Tracker) Started(now time.Time) {
+	if t.record.Failure.Process == Stopped && !t.record.Busy() {
+		t.Retry(now)
+	}
 }
 
 // Answered reports whether a command that waits for some files can end: the hooks have a result

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -91,18 +93,15 @@ func settleObstacle(ctx context.Context, log localLog, t *trees.Tree) *pb.Obstac
 	if err != nil {
 		return nil
 	}
-	gate, unsent := trees.GateObstacle(t.Release), st.Loop.Unsent > 0
-	view, _ := log.View(t.Config.Name)
-	switch {
+	waits := t.Release.Waits()
+	switch place := waits.At(gateway.Place); {
 	case disk.BlockedAt > 0:
 		return trees.DiskObstacle(disk)
-	case gate != nil && (!disk.Known && st.Loop.Scanned || unsent && t.Release.Status().Hold != nil):
-		return gate
-	case view.Rollout != nil && t.Release.Stays() != "":
-		if disk.Changing {
-			return pauseObstacle(view.Rollout)
-		}
-	case unsent && log.Quorum():
+	case place.Stuck && !disk.Known && st.Loop.Scanned, place.Cause == gateway.ByPin && st.Loop.Unsent > 0:
+		return placeObstacle(log, t)
+	case place.Cause == gateway.ByRollout && disk.Changing:
+		return placeObstacle(log, t)
+	case st.Loop.Unsent > 0 && log.Quorum() && waits.At(gateway.Propose).Cause != gateway.ByOtherTree:
 		return &pb.Obstacle{Why: unsentText(st.Loop.UnsentWhy), PatienceNs: int64(retryGracePeriod)}
 	}
 	return nil
@@ -110,16 +109,21 @@ func settleObstacle(ctx context.Context, log localLog, t *trees.Tree) *pb.Obstac
 
 // followObstacle returns what keeps a tree of this node from the newest revision, or nil.
 func followObstacle(ctx context.Context, log localLog, t *trees.Tree) *pb.Obstacle {
-	if o := trees.GateObstacle(t.Release); o != nil && o.GetRevision() <= uint64(log.Revision()) {
+	if o := placeObstacle(log, t); o != nil && o.GetRevision() <= uint64(log.Revision()) {
 		return o
-	}
-	if view, _ := log.View(t.Config.Name); view.Rollout != nil && t.Release.Stays() != "" {
-		return pauseObstacle(view.Rollout)
 	}
 	if st, err := t.Syncer.Status(ctx); err == nil && len(st.Loop.Failing) > 0 && log.Quorum() {
 		return &pb.Obstacle{Why: trees.NotPlaced(st.Loop.Failing[0]), PatienceNs: int64(retryGracePeriod)}
 	}
 	return nil
+}
+
+// placeObstacle returns the first wait of a tree's revisions that needs a person, or nil.
+func placeObstacle(log localLog, t *trees.Tree) *pb.Obstacle {
+	if view, _ := log.View(t.Config.Name); view.Rollout != nil && t.Release.Waits().Stuck().At(gateway.Place).Cause == gateway.ByRollout {
+		return pauseObstacle(view.Rollout)
+	}
+	return trees.GateObstacle(t.Release)
 }
 
 // pauseObstacle returns nil unless a rollout is paused.
@@ -134,8 +138,9 @@ func pauseObstacle(r *manifest.Rollout) *pb.Obstacle {
 // unfinished says why a tree of this node is still at work, or returns "". It also answers if ctx has
 // just ended.
 func unfinished(ctx context.Context, t *trees.Tree) string {
-	if stays := t.Release.Stays(); stays != "" {
-		return stays
+	waits := t.Release.Waits()
+	if w := cmp.Or(waits.At(gateway.Place), waits.At(gateway.Propose)); w.Stage == gateway.Place || w.Cause == gateway.ByOtherTree {
+		return w.Why
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), obstacleInterval)
 	defer cancel()

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/trees"
@@ -68,6 +69,9 @@ func (e *Explainer) explain(ctx context.Context, tree string, p manifest.Path) w
 		return why.Answer{Node: e.Name, Error: "the tree does not answer: " + err.Error()}
 	}
 	f := why.Facts{Path: p, Loop: known, Seen: seen, Large: large, Refused: t.Release.Lacks(p), NoDaemon: e.Idle}
+	if w := t.Release.Waits().At(gateway.Propose); known.Working && known.Why == "" && w.Lasts() && !w.Stuck {
+		f.Loop.Unsent, f.Loop.Why = true, w.String()
+	}
 	f.Rule, f.Matched = cmp.Or(t.Ignore, e.Ignore[tree]).Rule(p, seen.Entry.IsDir() || known.Committed.Entry.IsDir())
 	if all, err := t.Syncer.Worktree().Conflicts(); err == nil {
 		for _, c := range all {

@@ -222,7 +222,7 @@ func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Chang
 	}
 	refused = slices.DeleteFunc(slices.Clone(refused), func(c manifest.Change) bool { return now[c.Path] })
 	if g.cfg.Hooks.Check == "" {
-		if why, err = g.checkShared(ctx); why != "" || err != nil {
+		if why, err = g.runMainCheck(ctx); why != "" || err != nil {
 			return nil, why, err
 		}
 		pass = slices.Concat(refused, changes)
@@ -259,7 +259,7 @@ func (g *Gate) Permit(ctx context.Context, changes []manifest.Change) error {
 	if g.judge == nil {
 		return nil
 	}
-	g.awaitSiblings(ctx)
+	g.awaitOthers(ctx)
 	newest, _ := g.Log.View(g.cfg.Tree)
 	with := changed(newest.Manifest, changes)
 	o, err := g.tryOwn(ctx, with)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 // A tree with hooks.shared_with has a copy and no check of its own. The main tree's check runs with both copies in place of the trees.
@@ -17,7 +18,7 @@ var errNotShown = errors.New("the check cannot see the copy of another tree")
 
 // tryBeside is try for a tree with hooks.shared_with. It refuses only a change that is the cause of the failure.
 func (g *Gate) tryBeside(ctx context.Context, from, m *manifest.Manifest, held heldPaths) (Outcome, error) {
-	main, passed := g.hooks.mainTree(), Outcome{OK: true, At: time.Now()}
+	main, passed := g.mainTree(), Outcome{OK: true, At: time.Now()}
 	if main != nil && (main.judge == nil || main.judge.own != nil) {
 		return passed, nil
 	}
@@ -37,11 +38,7 @@ func (g *Gate) tryBeside(ctx context.Context, from, m *manifest.Manifest, held h
 		return Outcome{At: time.Now(), Why: err.Error()}, err
 	}
 	try := func(site, own *manifest.Manifest) (Outcome, error) {
-		return g.judge.withCopy(ctx, own, held, func() (Outcome, error) {
-			return main.judge.withCopy(ctx, site, mainHeld.after(released.Manifest, site), func() (Outcome, error) {
-				return main.judge.runProgram(ctx, nil, g.judge.starter)
-			})
-		})
+		return g.runBeside(ctx, own, held, main, site, mainHeld.after(released.Manifest, site))
 	}
 	passes := func(site, own *manifest.Manifest) bool {
 		o, tryErr := try(site, own)
@@ -61,28 +58,89 @@ func (g *Gate) tryBeside(ctx context.Context, from, m *manifest.Manifest, held h
 	return passed, nil
 }
 
-// checkBeforeReload runs the main tree's check on files that were placed without its consent.
-func (r *hookRunner) checkBeforeReload(ctx context.Context) gateway.Run {
-	run := gateway.Run{OK: true, At: time.Now()}
-	if !r.unchecked.Swap(false) {
-		return run
-	}
-	why, err := r.gate.runMainCheck(ctx)
-	if err != nil {
-		why = err.Error()
-	}
-	if why != "" {
-		r.unchecked.Store(true)
-		run.OK, run.Why = false, "no reload, because the check of tree "+r.mainName()+" fails: "+why
-	}
-	return run
+// runBeside runs the main tree's check on the copies of two trees.
+func (g *Gate) runBeside(
+	ctx context.Context, own *manifest.Manifest, held heldPaths, main *Gate, site *manifest.Manifest, mainHeld heldPaths,
+) (Outcome, error) {
+	return g.judge.withCopy(ctx, own, held, func() (Outcome, error) {
+		return main.judge.withCopy(ctx, site, mainHeld, func() (Outcome, error) { return main.judge.runProgram(ctx, nil, g.judge.starter) })
+	})
 }
 
-// recheckSiblings has the refused edits of the other trees checked again, because they may have lacked a file of this one.
-func (g *Gate) recheckSiblings(ctx context.Context) {
-	for _, o := range g.hooks.siblings() {
-		if disk, err := o.hooks.disk.Placement(ctx); err == nil && disk.Refused != "" {
-			o.offerUntried(ctx)
+// needsHeld reports whether a change of the main tree passes only thanks to files that a guard holds in this one.
+func (g *Gate) needsHeld(ctx context.Context, main *Gate, from, to *manifest.Manifest) (Outcome, bool) {
+	if g == main || g.holder == nil || main.judge.own != nil {
+		return Outcome{}, false
+	}
+	s, err := g.holder.LoopStatus(ctx)
+	staying, coming := heldIn(s), heldPaths{}
+	for _, p := range s.Noted[loop.GuardCheck] {
+		if n := s.Notes[p]; s.Missing > 0 || n.Reason().Left {
+			staying[p] = n
+		} else { // it passes when the main tree's change does
+			delete(staying, p)
+			coming[p] = n
 		}
+	}
+	view, known := g.View(g.cfg.Tree)
+	if err != nil || len(staying) == 0 || !known {
+		return Outcome{}, false
+	}
+	o, err := g.runBeside(ctx, view.Manifest, coming, main, to, nil)
+	if err != nil || o.OK {
+		return o, false
+	}
+	before, _ := g.runBeside(ctx, view.Manifest, nil, main, from, nil) // with an error it is not OK
+	return o, before.OK
+}
+
+// checkBeforeReload runs the main tree's check if another tree has placed files without its consent.
+func (g *Gate) checkBeforeReload(ctx context.Context) gateway.Run {
+	for _, o := range g.driver.open() {
+		if !o.hooks.unchecked.Swap(false) {
+			continue
+		}
+		why, err := g.runMainCheck(ctx)
+		if err != nil {
+			why = err.Error()
+		}
+		if why != "" {
+			o.hooks.unchecked.Store(true)
+			return gateway.Run{At: time.Now(), Why: "no reload, because the check of tree " + g.cfg.Tree + " fails: " + why}
+		}
+	}
+	return gateway.Run{OK: true, At: time.Now()}
+}
+
+// mainTree returns the running tree whose settings have the commands, or nil.
+func (g *Gate) mainTree() *Gate {
+	for _, o := range g.driver.open() {
+		if o.cfg.Hooks.SharedWith == "" {
+			return o
+		}
+	}
+	return nil
+}
+
+// runMainCheck checks the main tree's released files again, because something else that its check reads has changed.
+func (g *Gate) runMainCheck(ctx context.Context) (why string, err error) {
+	main := cmp.Or(g.mainTree(), g)
+	view, _ := main.View(main.cfg.Tree)
+	if main.cfg.Hooks.Check == "" || view.Manifest == nil || view.Manifest.Len() == 0 {
+		return "", nil
+	}
+	o, err := main.try(ctx, view.Manifest)
+	if err != nil || o.OK {
+		return "", err
+	}
+	return o.refusal(), nil
+}
+
+// awaitOthers gives the changes of the other trees time to arrive, because files for this tree may name them.
+func (g *Gate) awaitOthers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, gateway.GatherTimeout)
+	defer cancel()
+	if len(g.driver.open()) > 1 && g.refresh(ctx) == nil { // otherwise the check says what is missing
+		_ = g.until(ctx, func(p *gateway.Planner) bool { return p.Awaited(&g.facts) == nil })
 	}
 }

@@ -13,11 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // maxHeldBytes bounds the content of held files in memory. The copy has links to the further ones.
@@ -40,7 +38,7 @@ func heldIn(s loop.Status) heldPaths {
 		loop.GuardVersion, loop.GuardVersionChanged, loop.GuardVersionEdited,
 	} {
 		for _, p := range s.Noted[guard] {
-			if n := s.Notes[p]; p != "" && (guard != loop.GuardCheck || repair.ParseReason(n.Why).IsUntried()) {
+			if n := s.Notes[p]; p != "" && (guard != loop.GuardCheck || n.Reason().IsUntried()) {
 				held[p] = n
 			}
 		}
@@ -60,11 +58,13 @@ func (h heldPaths) after(from, to *manifest.Manifest) heldPaths {
 
 // held asks the tree for its held paths. During a join there are none, because clearJoin judges them.
 func (g *Gate) held(ctx context.Context) (heldPaths, error) {
-	tree := g.holder.Load()
-	if tree == nil || g.joining.Load() {
+	g.mu.Lock()
+	tree, joining := g.holder, g.facts.Joining
+	g.mu.Unlock()
+	if tree == nil || joining {
 		return heldPaths{}, nil
 	}
-	s, err := (*tree).LoopStatus(ctx)
+	s, err := tree.LoopStatus(ctx)
 	return heldIn(s), err
 }
 
@@ -99,28 +99,15 @@ func (g *Gate) tryOwn(ctx context.Context, m *manifest.Manifest) (Outcome, error
 	}
 	view, _ := g.View(g.cfg.Tree)
 	from := cmp.Or(view.Manifest, manifest.New())
+	for _, other := range g.driver.open() {
+		if without, needs := other.needsHeld(ctx, g, from, m); needs {
+			return without, nil
+		}
+	}
 	if held, err := g.held(ctx); err != nil || len(held.after(from, m)) == 0 {
 		return o, err
 	}
 	return g.judge.try(ctx, from, m, nil)
-}
-
-// watchHeld has a refused revision checked again when the held paths have changed, until ctx ends.
-func (g *Gate) watchHeld(ctx context.Context) {
-	var last heldPaths
-	for wait.For(ctx, time.Second) == nil {
-		if next := g.refusing.Next(); g.Status().Refused == nil {
-			select {
-			case <-ctx.Done():
-			case <-next:
-			}
-			continue
-		}
-		if held, err := g.held(ctx); err == nil && !maps.Equal(held, last) {
-			last = held
-			g.again.Send()
-		}
-	}
 }
 
 // heldFiles is the content of held files, which the blob store may lack. A value is immutable.

@@ -15,79 +15,33 @@ import (
 // A joiner keeps the files that the cluster lacks. Its gateway may refuse them beside the cluster's files, for
 // example as a second default server. Such files are saved as conflicts before the first reload.
 
-// joinInterval is the pause between two questions to a tree that joins.
-const joinInterval = 100 * time.Millisecond
+// The files are tried joinAttempts times if the check cannot run, with growing pauses. The hooks wait meanwhile.
+const (
+	joinAttempts   = 6
+	firstJoinDelay = 200 * time.Millisecond
+)
 
-// joinAttempts is how often the files are tried if the check cannot run. The hooks wait meanwhile.
-const joinAttempts = 6
+// clearsJoins reports whether a gateway that reloads has a check for those files. The caller holds the lock.
+func (g *Gate) clearsJoins() bool { return g.holder != nil && g.cfg.Hooks.Apply != "" }
 
-// mayJoin reports whether a gateway that reloads has yet to load the cluster's files for the first time.
-func (g *Gate) mayJoin(floor manifest.Revision) bool {
-	return g.cfg.Hooks.Apply != "" && (floor == 0 || g.cfg.AuthorFirst && g.cfg.Record.Loaded.Generation == 0)
-}
-
-func (g *Gate) beginJoin() {
-	g.joining.Store(true)
-	g.joins.Send()
-}
-
-// noteInstalls treats a new installation of the gateway as a join.
-func (g *Gate) noteInstalls(disk loop.Placement) {
-	if n := int64(disk.Installs); g.installs.Swap(n) != n && g.holder.Load() != nil && g.cfg.Hooks.Apply != "" {
-		g.beginJoin()
+// clearJoin saves the joiner's clashing files as conflicts.
+func (g *Gate) clearJoin(ctx context.Context) {
+	err := g.saveClashing(ctx, g.holder)
+	for i := 0; err != nil && i < joinAttempts-1 && wait.For(ctx, firstJoinDelay<<i) == nil; i++ {
+		err = g.saveClashing(ctx, g.holder)
+	}
+	if err != nil && ctx.Err() == nil {
+		g.cfg.Logger.Warn("cannot check the files that were here before the join", "tree", g.cfg.Tree, "err", err)
 	}
 }
 
-// clearJoins calls clearJoin for each join, until ctx ends.
-func (g *Gate) clearJoins(ctx context.Context, tree holder) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-g.joins:
-			g.clearJoin(ctx, tree)
-		}
-	}
-}
-
-// awaitsJoin reports whether the hooks must wait for clearJoin.
-func (g *Gate) awaitsJoin() bool {
-	if !g.joining.Load() {
-		return false
+func (g *Gate) saveClashing(ctx context.Context, tree holder) error {
+	s, err := tree.LoopStatus(ctx)
+	if err != nil {
+		return err
 	}
 	view, _ := g.View(g.cfg.Tree)
-	return view.Manifest != nil && view.Manifest.Len() > 0
-}
-
-// clearJoin waits until the joiner's own files are known, and saves the clashing ones as conflicts.
-func (g *Gate) clearJoin(ctx context.Context, tree holder) {
-	defer g.hooks.wake.Send()
-	defer g.joining.Store(false)
-	for failures := 0; ; {
-		s, err := tree.LoopStatus(ctx)
-		joined := err == nil && s.Scanned && !s.Joiner
-		if joined && len(s.Noted[loop.GuardJoiner]) == 0 {
-			return
-		}
-		if joined && g.awaitsJoin() {
-			err := g.saveClashing(ctx, tree, heldIn(s))
-			if err == nil || ctx.Err() != nil {
-				return
-			}
-			if failures++; failures == joinAttempts {
-				g.cfg.Logger.Warn("cannot check the files that were here before the join", "tree", g.cfg.Tree, "err", err)
-				return
-			}
-		}
-		if wait.For(ctx, joinInterval<<failures) != nil {
-			return
-		}
-	}
-}
-
-func (g *Gate) saveClashing(ctx context.Context, tree holder, held heldPaths) error {
-	view, _ := g.View(g.cfg.Tree)
-	held = held.after(view.Manifest, view.Manifest)
+	held := heldIn(s).after(view.Manifest, view.Manifest)
 	own := slices.DeleteFunc(slices.Sorted(maps.Keys(held)), func(p manifest.Path) bool {
 		return held[p].Guard != loop.GuardJoiner || !held[p].Entry.IsLeaf()
 	})
@@ -111,7 +65,7 @@ func (g *Gate) saveClashing(ctx context.Context, tree holder, held heldPaths) er
 	}
 	g.cfg.Logger.Warn("the check refuses files that were here before the join, so they are saved as copies",
 		"tree", g.cfg.Tree, "paths", paths, "why", why)
-	_, err := tree.Rule(ctx, loop.Restore, paths...)
+	_, err = tree.Rule(ctx, loop.Restore, paths...)
 	return err
 }
 

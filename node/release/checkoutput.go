@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/gateway"
 )
 
 var (
@@ -40,7 +42,7 @@ func errorsFirst(output string) string {
 // refusal returns why a check has failed, in one line that begins with the gateway's error if there is one.
 func (o Outcome) refusal() string {
 	if errs, _ := splitOutput(o.Output); len(errs) > 0 {
-		return strings.Join(errs[:min(len(errs), maxReasonLines)], "; ")
+		return strings.Join(errs[:min(len(errs), gateway.MaxReasonLines)], "; ")
 	}
 	return o.text()
 }

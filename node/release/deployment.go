@@ -18,8 +18,8 @@ var ErrDeploying = errors.New("a deployment is in progress: `gatesync deploy com
 // BeginDeployment holds the tree at the revision that it returns, and suspends its hooks. It waits for a hook that is running.
 func (g *Gate) BeginDeployment(ctx context.Context, r deploy.Record) (manifest.Revision, error) {
 	base, err := g.holdForDeployment(r)
-	if err == nil && g.hooks != nil {
-		err = g.hooks.awaitIdle(ctx)
+	if err == nil {
+		err = g.awaitIdle(ctx)
 	}
 	return base, err
 }

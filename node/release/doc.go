@@ -14,10 +14,10 @@
 //   - apply runs until the gateway has loaded the files on the disk, also after a restart.
 //   - A program that hangs delays only its tree, and is ended after its time.
 //
-// gate.go has the view that was released, hold.go keeps a tree at one, and rollout.go
-// waits for rollouts. check.go asks the check, hookrunner.go runs apply and health as package
-// internal/gateway decides, record.go answers questions about their results, and program.go
-// runs one program.
+// Package internal/gateway decides all of that for the trees of one gateway, and driver.go carries it out.
+// gate.go has the view that was released, hold.go keeps a tree at one, and edits.go takes edits to the log.
+// check.go asks the check, hookrunner.go runs apply and health, and program.go runs one program.
+// waits.go and record.go answer questions.
 //
 // Package opener makes one Gate for each tree. Any number of goroutines may use it.
 package release

@@ -3,15 +3,14 @@ package release
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/platform"
@@ -65,7 +64,7 @@ type Config struct {
 	// Pass commits that all nodes may take a revision of a rollout with AuthorFirst.
 	Pass   func(context.Context, manifest.Revision) error
 	Logger *slog.Logger
-	// Shared is the same for all Gates of a node, which find each other in it. It may be nil.
+	// Shared is the same for all Gates of a node, which keep the driver of each gateway in it. It may be nil.
 	Shared *sync.Map
 	// Pairs reports whether half of a pair waits on the node where it was written. It may be nil.
 	Pairs func() bool
@@ -88,36 +87,28 @@ type Gate struct {
 	cfg    Config
 	judge  *checker    // nil: the settings have neither check nor shared_with
 	hooks  *hookRunner // nil: the settings have neither apply nor health
-	again  wait.Signal
+	driver *driver
 	opened wait.Broadcast // sent when a newer view was released
+	pairs  pairIndex
+	mount  *vfs.Gate // for reads in the tree
+	jobs   sync.WaitGroup
 
-	refusing wait.Broadcast         // sent when a view is refused
-	holder   atomic.Pointer[holder] // set by Run
-	joining  atomic.Bool            // clearJoin has not ended
-	joins    wait.Signal            // sent when it has to begin
-	installs atomic.Int64           // the last loop.Placement.Installs
-	yielding atomic.Int32           // counts the edits that wait for the main tree
-	pairs    pairWatch
-	mount    *vfs.Gate // for reads in the tree
+	// Run sets these before the driver sees the gate.
+	ctx    context.Context
+	disk   placer
+	holder holder // nil: the check does not see held files
 
-	accepted atomic.Pointer[map[manifest.Path]bool] // see noteAccepted
-
-	progress  atomic.Pointer[progress]
-	proposing atomic.Pointer[period] // of the newest edits between Check and the end of Propose
-	reordered wait.Signal            // sent when the progress of another tree has changed
-	advancing atomic.Bool            // a committed revision is being checked
-
-	mu       sync.Mutex
-	released manifest.View      // with a judge; no Manifest: none was yet
-	passed   *manifest.Manifest // content that has passed the check last
-	failed   *manifest.Manifest // … that it has refused last, while refused is set
-	refused  *Refused
-	checked  *Outcome
-	hold     *Hold             // nil: the tree is not held
-	last     manifest.View     // the newest one that a hold or a rollout allows, if the log is beyond it
-	ordered  manifest.Revision // no commit up to this one waits for another tree
-	follows  string            // the tree for which later ones wait
-	editedIn *Hold             // the last hold that has kept an edit from the log
+	mu        *sync.Mutex // the driver's
+	facts     gateway.Tree
+	reports   uint64             // counts the calls of Placed
+	announced manifest.Revision  // without a judge: the limit that the syncer was last told
+	released  manifest.View      // with a judge; no Manifest: none was yet
+	passed    *manifest.Manifest // content that has passed the check last
+	failed    *manifest.Manifest // … that it has refused last, while refused is set
+	refused   *Refused
+	checked   *Outcome
+	hold      *Hold         // nil: the tree is not held
+	last      manifest.View // the newest one that a hold or a rollout allows, if the log is beyond it
 }
 
 // Refused describes the newest committed content that a tree's check refuses.
@@ -127,22 +118,26 @@ type Refused struct {
 	Since    time.Time `json:"since"`
 	Why      string    `json:"why"`
 
-	upTo      manifest.Revision // the newest one that was checked
-	noContent bool              // the check could not run, because files could not be fetched
+	upTo manifest.Revision // the newest one that was checked
 }
 
 // New returns a Gate. The settings have been validated.
 func New(cfg Config) *Gate {
 	cfg.spare = &hookservice.Spare{}
-	g := &Gate{Log: cfg.Log, cfg: cfg, again: wait.NewSignal(), joins: wait.NewSignal(), hold: cfg.Hold}
-	g.mount, g.reordered, g.pairs.opened = vfs.NewGate(cfg.Path), wait.NewSignal(), time.Now()
+	g := &Gate{Log: cfg.Log, cfg: cfg, hold: cfg.Hold, mount: vfs.NewGate(cfg.Path)}
+	g.pairs.opened = time.Now()
+	g.facts = gateway.Tree{
+		Name: cfg.Tree, SharedWith: cfg.Hooks.SharedWith, HasCheck: cfg.Hooks.Check != "",
+		Since: func(after manifest.Revision) ([]manifest.Commit, bool) { return g.Log.Since(cfg.Tree, after) },
+	}
 	if cfg.Hooks.Check != "" || cfg.Hooks.SharedWith != "" {
 		g.judge = newJudge(cfg)
 	}
 	if cfg.Hooks.Apply != "" || cfg.Hooks.Health != "" || cfg.Hooks.SharedWith != "" {
-		g.hooks = newHookRunner(cfg)
-		g.hooks.gate = g
+		g.hooks, g.facts.Tracker = &hookRunner{cfg: cfg, gate: g, saved: cfg.Record}, newTracker(cfg)
 	}
+	g.driver = driverFor(cfg, g.hooks != nil)
+	g.mu = &g.driver.mu
 	return g
 }
 
@@ -151,7 +146,8 @@ func (g *Gate) Checks() bool { return g.judge != nil || g.triesEdits() }
 
 // Examines reports whether Check has to judge some edits although Checks is false.
 func (g *Gate) Examines(edits []manifest.Change) bool {
-	return g.hasSiblings() || slices.ContainsFunc(edits, func(c manifest.Change) bool { return isPEMName(c.Path) }) && g.holdsPairs()
+	return len(g.driver.open()) > 1 ||
+		slices.ContainsFunc(edits, func(c manifest.Change) bool { return isPEMName(c.Path) }) && g.holdsPairs()
 }
 
 // View returns the newest released view.
@@ -194,90 +190,29 @@ func (g *Gate) Watch() (<-chan struct{}, func()) {
 	}
 }
 
-// Run releases views and runs the hooks that follow a change, until ctx ends.
-func (g *Gate) Run(ctx context.Context, s Syncer) {
-	ctx = platform.With(ctx, g.cfg.Host)
-	defer g.cfg.spare.Close()
-	context.AfterFunc(ctx, g.mount.Hurry) // Run may return before ctx ends
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	if tree, ok := s.(holder); ok && g.judge != nil && g.judge.own == nil {
-		if g.mayJoin(s.Floor()) {
-			g.beginJoin()
-		}
-		wg.Go(func() { g.clearJoins(ctx, tree) })
-		g.holder.Store(&tree)
-		wg.Go(func() { g.watchHeld(ctx) })
-	}
-	if g.hooks != nil {
-		wg.Go(func() { g.hooks.run(ctx, g, g.placerOf(s)) })
-		wg.Go(func() { g.vouch(ctx) })
-		if g.cfg.Hooks.ReloadOn != "" {
-			wg.Go(func() { g.watchIgnored(ctx) })
-		}
-	}
-	if g.judge == nil {
-		return
-	}
-	defer g.judge.close()
-	defer context.AfterFunc(ctx, g.judge.mount.Hurry)()
-	ch, stop := g.Log.Watch()
-	defer stop()
-	begun, retries, again := false, 0, false
-	for {
-		if !begun {
-			if begun = g.begin(s.Floor()); begun && g.cfg.Hooks.SharedWith == "" {
-				newest, _ := g.Log.View(g.cfg.Tree)
-				g.judge.probe(ctx, newest.Manifest)
-			}
-		}
-		var retry <-chan time.Time
-		if begun && !g.advance(ctx, again) {
-			retry = time.After(backoff.Delay(firstRecheckDelay, maxRecheckDelay, retries))
-		} else {
-			retries = 0
-		}
-		again = false
-		select {
-		case <-ctx.Done():
-			return
-		case <-ch:
-		case <-g.reordered:
-		case <-g.again:
-			again, retries = true, 0
-		case <-retry:
-			again, retries = true, retries+1
-		}
-	}
-}
-
-// The pauses before refused content is checked again, because the reason may have been
-// another one than the files: a name that cannot be resolved, or a missing program.
-const (
-	firstRecheckDelay = 5 * time.Second
-	maxRecheckDelay   = 5 * time.Minute
-)
-
 // begin releases the revision that the disk already has, without a check. It returns false
 // until the log has been read that far.
-func (g *Gate) begin(floor manifest.Revision) bool {
+func (g *Gate) begin(ctx context.Context, floor manifest.Revision) bool {
 	newest, ok := g.Log.View(g.cfg.Tree)
 	if !ok || newest.Revision < floor {
 		return false
 	}
-	if floor == 0 {
-		return true // a tree that is new here
+	if floor > 0 { // otherwise the tree is new here
+		if commits, whole := g.Log.Since(g.cfg.Tree, floor); whole {
+			g.release(newest.Before(floor, commits))
+		}
 	}
-	if commits, whole := g.Log.Since(g.cfg.Tree, floor); whole {
-		g.release(newest.Before(floor, commits))
+	if g.cfg.Hooks.SharedWith == "" {
+		g.judge.probe(ctx, newest.Manifest)
 	}
+	g.driver.update(func() { g.facts.Checked = true })
 	return true
 }
 
 // release lets the syncer see a view that nothing speaks against.
 func (g *Gate) release(v manifest.View) {
 	g.mu.Lock()
-	g.refused, g.failed = nil, nil
+	g.refused, g.failed, g.facts.Refusal = nil, nil, gateway.Wait{}
 	g.mu.Unlock()
 	g.show(v)
 }
@@ -286,7 +221,7 @@ func (g *Gate) release(v manifest.View) {
 func (g *Gate) show(v manifest.View) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.allows(v.Revision) {
+	if v.Revision <= g.limit(v.Revision) {
 		g.released = v
 		g.opened.Send()
 	}
@@ -320,15 +255,14 @@ func (g *Gate) showOwn(ctx context.Context, newest, from manifest.View) {
 }
 
 // advance releases the newest view if its content is already released, was committed with
-// --no-check or passes the check. It returns false if that must be tried again later. A refused view
-// is only checked again if again is set.
-func (g *Gate) advance(ctx context.Context, again bool) bool {
+// --no-check or passes the check. A refused view is only checked again if again is set.
+func (g *Gate) advance(ctx context.Context, again bool) {
 	g.mu.Lock()
 	newest, ok := g.newest()
 	from, passed, failed, refused := g.released, g.passed, g.failed, g.refused
 	g.mu.Unlock()
 	if !ok || from.Manifest != nil && newest.Revision <= from.Revision {
-		return true
+		return
 	}
 	judged := from.Revision // no revision up to this one waits to be taken without a check
 	if refused != nil {
@@ -336,45 +270,40 @@ func (g *Gate) advance(ctx context.Context, again bool) bool {
 	}
 	if judged > 0 && g.isWaived(newest, judged) { // the whole history is read only if the check fails
 		g.release(newest)
-		return true
+		return
 	}
 	if failed != nil && !again && same(failed, newest.Manifest) {
-		return false
+		return
 	}
 	if from.Manifest == nil {
 		from.Manifest = manifest.New() // a cluster without files has nothing to check
 	}
 	if same(from.Manifest, newest.Manifest) || passed != nil && same(passed, newest.Manifest) || g.challengesSince(from.Revision) {
 		g.release(newest)
-		return true
+		return
 	}
-	g.advancing.Store(true)
-	defer g.advancing.Store(false)
-	g.awaitStarting(ctx)
 	o, err := g.try(ctx, newest.Manifest)
 	if ctx.Err() != nil {
-		return true
+		return
 	}
 	o.Revision = uint64(newest.Revision)
 	if err == nil && o.OK {
 		g.note(o, newest.Manifest)
 		g.release(newest)
-		return true
+		return
 	}
 	if unchecked, found := g.lastUnchecked(newest, judged); found {
 		if same(unchecked.Manifest, newest.Manifest) {
 			g.release(newest)
-			return true
+			return
 		}
 		g.release(unchecked)
 		from = unchecked
 	}
 	g.refuse(o, err, newest, from)
-	g.announceRefusal()
 	if err == nil {
 		g.showOwn(ctx, newest, from)
 	}
-	return false
 }
 
 // refuse notes that a view is not taken.
@@ -385,8 +314,7 @@ func (g *Gate) refuse(o Outcome, err error, newest, from manifest.View) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	is := &Refused{Revision: first, Since: time.Now(), Why: o.refusal(), upTo: newest.Revision, noContent: errors.Is(err, errNoContent)}
-	g.refusing.Send()
+	is := &Refused{Revision: first, Since: time.Now(), Why: o.refusal(), upTo: newest.Revision}
 	if g.refused != nil {
 		is.Revision, is.Since = g.refused.Revision, g.refused.Since
 	}
@@ -394,6 +322,20 @@ func (g *Gate) refuse(o Outcome, err error, newest, from manifest.View) {
 		g.cfg.Logger.Warn("the check refuses what was committed, so this node keeps its files", "tree", g.cfg.Tree, "revision", newest.Revision, "why", is.Why)
 	}
 	g.refused, g.failed, g.checked = is, newest.Manifest, &o
+	why := fmt.Sprintf("its check refuses revision %d", is.Revision)
+	g.facts.Refusal = gateway.Wait{Cause: gateway.ByCheck, From: manifest.Revision(is.Revision), Why: why, Detail: is.Why}
+	if errors.Is(err, errNoContent) {
+		g.facts.Refusal.Cause = gateway.ByContent
+	}
+}
+
+// challengesSince reports whether a tree with hooks.shared_with has got nothing but challenges after a revision.
+func (g *Gate) challengesSince(rev manifest.Revision) bool {
+	if g.cfg.Hooks.SharedWith == "" {
+		return false
+	}
+	commits, whole := g.Log.Since(g.cfg.Tree, rev)
+	return whole && !slices.ContainsFunc(commits, func(c manifest.Commit) bool { return !gateway.IsChallenge(c) })
 }
 
 // note keeps how a check ended, and the content that has passed.
@@ -450,7 +392,7 @@ func (g *Gate) Status() (s Status) {
 		s.CheckReadsTree = g.judge.starter.readsTree()
 	}
 	if g.hooks != nil {
-		r, waits := g.hooks.state()
+		r, waits := g.record(), g.Waits().Stuck().At(gateway.Load).Why
 		s.Apply, s.Health, s.Busy, s.Waits = outcomeOf(r.Apply), outcomeOf(r.Health), r.Busy(), waits
 		s.Stopped = isStopped(r)
 		s.Placed, s.Loaded, s.Healthy = uint64(r.Placed.Revision), uint64(r.Loaded.Revision), uint64(r.Healthy.Revision)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/deploy"
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -65,7 +66,8 @@ func (g *Gate) setHold(h *Hold) error {
 		return err
 	}
 	g.hold, g.last = h, manifest.View{}
-	g.again.Send()
+	g.facts.AskCheck()
+	g.driver.wake.Send()
 	g.opened.Send()
 	return nil
 }
@@ -73,9 +75,9 @@ func (g *Gate) setHold(h *Hold) error {
 // newest returns the newest view of the log that a hold, a rollout and the other trees allow. The caller holds
 // the lock.
 func (g *Gate) newest() (manifest.View, bool) {
-	v, ok := g.Log.View(g.cfg.Tree)
-	upTo := g.inOrder(v, min(v.ReleasedTo(g.cfg.Self), g.limit(v.Revision)))
-	if !ok || upTo >= v.Revision {
+	upTo, _ := g.planner().Limit(&g.facts)
+	v := g.facts.Log
+	if ok := v.Manifest != nil; !ok || upTo >= v.Revision {
 		return v, ok
 	}
 	if g.last.Manifest == nil || g.last.Revision != upTo {
@@ -88,8 +90,6 @@ func (g *Gate) newest() (manifest.View, bool) {
 	return g.last, true
 }
 
-func (g *Gate) allows(rev manifest.Revision) bool { return rev <= g.limit(rev) }
-
 // limit returns the newest revision up to rev that the hold allows. The caller holds the lock.
 func (g *Gate) limit(rev manifest.Revision) manifest.Revision {
 	switch {
@@ -99,4 +99,21 @@ func (g *Gate) limit(rev manifest.Revision) manifest.Revision {
 		return g.deploymentLimit(rev)
 	}
 	return min(rev, manifest.Revision(g.hold.Revision))
+}
+
+// pin describes the hold for the planner. The caller holds the lock.
+func (g *Gate) pin() gateway.Wait {
+	switch {
+	case g.hold == nil:
+		return gateway.Wait{}
+	case g.hold.Deployment != nil:
+		return gateway.Wait{
+			Cause: gateway.ByDeployment, From: g.limit(g.facts.Log.Revision) + 1,
+			Why: g.hold.Deployment.Describe(), Detail: "changes of other nodes wait for its end",
+		}
+	}
+	return gateway.Wait{
+		Cause: gateway.ByPin, From: manifest.Revision(g.hold.Revision + 1), Stuck: true,
+		Why: fmt.Sprintf("it is pinned at revision %d", g.hold.Revision), Detail: "`gatesync hold --end` on that node ends the hold",
+	}
 }

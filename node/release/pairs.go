@@ -1,12 +1,10 @@
 package release
 
 import (
-	"fmt"
 	"io"
 	"path"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/gateway"
@@ -14,11 +12,8 @@ import (
 )
 
 const (
-	pairTimeout      = time.Minute      // how long one file of a pair waits for the other
-	trialPairTimeout = 25 * time.Second // ends before the leader takes back a change that its first gateway does not load
-	pairReportDelay  = 5 * time.Second  // a shorter wait of apply is a part of an ordinary renewal
-	maxPEMSize       = 64 << 10
-	maxPEMLinks      = 8 // in a row
+	maxPEMSize  = 64 << 10
+	maxPEMLinks = 8 // in a row
 )
 
 // pemIndex has the keys and certificates of a manifest. It reads only changed content, and never the tree.
@@ -87,24 +82,17 @@ func readHalf(d manifest.Digest, content func(manifest.Digest) (io.ReadCloser, e
 	return gateway.ParseHalf(text), err
 }
 
-// pairWatch keeps a key and its certificate together.
-type pairWatch struct {
-	mu          sync.Mutex
-	index       pemIndex
-	loaded      map[string]gateway.Half // the last state that apply was free to load
-	edited      gateway.Half            // the local edit that waits
-	expired     gateway.Half            // the last one that has waited in vain
-	edit, apply stopwatch
-	opened      time.Time              // of the tree
-	split       atomic.Pointer[string] // why a local edit waits; nil: none was examined yet
+// pairIndex has the keys and certificates of a tree, without and with its local edits.
+type pairIndex struct {
+	opened        time.Time // of the tree
+	mu            sync.Mutex
+	given, edited pemIndex
 }
 
-// waiting says why a local edit waits for its partner, and reports whether that is known.
-func (w *pairWatch) waiting() (why string, known bool) {
-	if p := w.split.Load(); p != nil {
-		return *p, true
-	}
-	return "", false
+func (g *Gate) halves(x *pemIndex, m *manifest.Manifest) map[string]gateway.Half {
+	g.pairs.mu.Lock()
+	defer g.pairs.mu.Unlock()
+	return x.update(m, g.cfg.Content)
 }
 
 // holdsPairs reports whether half of a pair waits on the node where it was written.
@@ -112,76 +100,24 @@ func (g *Gate) holdsPairs() bool {
 	return g.cfg.Hooks.SharedWith != "" || g.cfg.Pairs != nil && g.cfg.Pairs()
 }
 
-// whySplit describes a pair of which only one file has changed, or returns "".
-func whySplit(before, now map[string]gateway.Half) string {
-	if changed, partner := gateway.SplitPair(before, now); changed != "" {
-		return fmt.Sprintf("%q no longer matches %q, which gets a minute to follow", changed, partner)
-	}
-	return ""
-}
-
 // holdsHalf says why new edits must wait for the other file of a pair, or returns the refused edits that may go with them.
 func (g *Gate) holdsHalf(now time.Time, changes, refused []manifest.Change) (with []manifest.Change, why string) {
-	split := ""
-	defer g.pairs.split.Store(&split)
-	if !g.holdsPairs() {
-		return refused, ""
-	}
-	edits := slices.Concat(refused, changes)
-	written := g.writtenIn(slices.DeleteFunc(slices.Clone(edits), func(c manifest.Change) bool { return !isPEMName(c.Path) }))
 	view, _ := g.View(g.cfg.Tree)
-	w := &g.pairs
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	before := w.index.update(view.Manifest, g.cfg.Content)
-	if len(before) < 2 {
-		return refused, ""
+	var committed, edited map[string]gateway.Half
+	if g.holdsPairs() {
+		committed = g.halves(&g.pairs.given, view.Manifest)
 	}
-	all := w.index.update(changed(view.Manifest, edits), g.cfg.Content)
-	half, _ := gateway.SplitPair(before, all)
-	if all[half] != w.edited {
-		w.edited, w.edit = all[half], stopwatch{}
-		if written != nil && written.last.Before(w.opened) { // the wait has begun before this process
-			w.edit.since = written.last
+	begun, holds := now, false
+	if len(committed) >= 2 {
+		edits := slices.Concat(refused, changes)
+		edited = g.halves(&g.pairs.edited, changed(view.Manifest, edits))
+		_, last := g.writtenIn(slices.DeleteFunc(edits, func(c manifest.Change) bool { return !isPEMName(c.Path) }))
+		if !last.IsZero() && last.Before(g.pairs.opened) { // the wait has begun before this process
+			begun = last
 		}
 	}
-	if half == "" {
+	if g.driver.update(func() { holds = g.facts.HoldsHalf(now, begun, committed, edited) }); !holds {
 		return refused, ""
 	}
-	if w.edit.lasted(now, true) >= pairTimeout {
-		w.expired = w.edited
-		return refused, ""
-	}
-	split = whySplit(before, all)
-	return nil, whySplit(before, w.index.update(changed(view.Manifest, changes), g.cfg.Content))
-}
-
-// awaitsPair reports whether apply must wait for a key or a certificate, and returns the text for the status.
-func (g *Gate) awaitsPair() (delayed bool, why string) {
-	if g.hooks.commands().cfg.Hooks.Apply == "" {
-		return false, ""
-	}
-	w := &g.pairs
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	record, _ := g.hooks.state()
-	view, _ := g.View(g.cfg.Tree)
-	now := w.index.update(view.Manifest, g.cfg.Content)
-	placed := record.Placed.Revision >= view.Revision
-	why = whySplit(w.loaded, now)
-	split := why != "" || !placed && !w.apply.since.IsZero() // the second file must also reach the disk
-	waited := w.apply.lasted(time.Now(), split)
-	timeout := pairTimeout
-	if half, _ := gateway.SplitPair(w.loaded, now); half != "" && now[half] == w.expired {
-		timeout = 0
-	} else if g.ownTrial() != nil {
-		timeout = trialPairTimeout
-	}
-	if delayed = split && waited < timeout; !delayed && (placed || split || w.loaded == nil) {
-		w.loaded, w.apply = now, stopwatch{}
-	}
-	if !delayed || waited < pairReportDelay {
-		why = ""
-	}
-	return delayed, why
+	return nil, gateway.WhySplit(gateway.SplitPair(committed, g.halves(&g.pairs.edited, changed(view.Manifest, changes))))
 }

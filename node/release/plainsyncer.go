@@ -21,11 +21,13 @@ type plainSyncer struct {
 	syncer Syncer
 }
 
-func (d plainSyncer) Placement(ctx context.Context) (loop.Placement, error) {
+func (d plainSyncer) Outlook(ctx context.Context) (loop.Outlook, error) {
 	view, _ := d.gate.View(d.gate.cfg.Tree)
 	err := d.syncer.WaitApplied(ctx, view.Revision)
-	return loop.Placement{Known: true, Revision: view.Revision, Checksum: uint64(view.Revision)}, err
+	return loop.Outlook{Placement: loop.Placement{Known: true, Revision: view.Revision, Checksum: uint64(view.Revision)}}, err
 }
 
-func (plainSyncer) NextRound() <-chan struct{}   { return nil }
-func (plainSyncer) Notice(context.Context) error { return nil }
+func (plainSyncer) NextRound() <-chan struct{}           { return nil }
+func (plainSyncer) Notice(context.Context) error         { return nil }
+func (plainSyncer) Mark(context.Context) (uint32, error) { return 0, nil }
+func (plainSyncer) RecheckRefused()                      {}

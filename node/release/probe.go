@@ -18,21 +18,21 @@ import (
 
 // This file finds out whether a failure belongs to new files, or to a gateway that is stopped or was failing before.
 
-// attempt runs a hook. With hooks.health_every, health is asked before each apply.
-func (r *hookRunner) attempt(ctx context.Context, hook gateway.Hook) gateway.Run {
-	if hook == gateway.Apply && r.cfg.Hooks.HealthEvery > 0 && r.cfg.Hooks.Health != "" {
+// apply runs that hook. With hooks.health_every, health is asked first.
+func (r *hookRunner) apply(ctx context.Context) gateway.Run {
+	if r.cfg.Hooks.HealthEvery > 0 && r.cfg.Hooks.Health != "" {
 		probe := r.probe(ctx)
 		if ctx.Err() != nil {
 			return probe
 		}
-		r.with(func(t *gateway.Tracker) { t.Probed(time.Now(), probe) })
-		record, _ := r.state()
+		r.gate.driver.update(func() { r.gate.facts.Tracker.Probed(time.Now(), probe) })
+		record := r.gate.record()
 		if last := record.Apply; probe.Process == gateway.Stopped && last.Failed() && last.Files.Generation == record.Placed.Generation &&
 			last.Process == gateway.Stopped && time.Since(last.At) < time.Minute {
 			return *last // a reload every few seconds would only fill the logs
 		}
 	}
-	o, switched := r.runHook(ctx, hook)
+	o, switched := r.reload(ctx)
 	run := r.runOf(ctx, o)
 	run.Switched = switched
 	return run
@@ -40,7 +40,11 @@ func (r *hookRunner) attempt(ctx context.Context, hook gateway.Hook) gateway.Run
 
 // probe asks health once. The settings have that hook.
 func (r *hookRunner) probe(ctx context.Context) gateway.Run {
-	return r.runOf(ctx, r.runProgram(ctx, gateway.Health))
+	o := r.runCommand(ctx, gateway.Health)
+	if o.OK && r.reinstalled(ctx) {
+		o.OK, o.Why = false, "nginx shows its welcome page after its files were removed, so it seems to be reinstalled"
+	}
+	return r.runOf(ctx, o)
 }
 
 func (r *hookRunner) runOf(ctx context.Context, o Outcome) gateway.Run {
@@ -91,14 +95,6 @@ func listens(ctx context.Context, host platform.Host, address string) gateway.Pr
 	}
 	_ = conn.Close() // nothing was sent
 	return gateway.Running
-}
-
-// noticeStart makes failed hooks due at once if the gateway was stopped and runs now.
-func (r *hookRunner) noticeStart(ctx context.Context) {
-	if record, _ := r.state(); record.Failure.Process == gateway.Stopped && !record.Busy() &&
-		r.commands().process(ctx) == gateway.Running {
-		r.with(func(t *gateway.Tracker) { t.Retry(time.Now()) })
-	}
 }
 
 // isStopped reports whether the newest run of a hook has found the gateway stopped.

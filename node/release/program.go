@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/redact"
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/hook/sandbox"
 )
 
@@ -25,17 +26,8 @@ type Outcome struct {
 	Revision uint64 `json:"revision,omitempty"`
 }
 
-// maxReasonLines is how many lines of the output are shown as the reason.
-const maxReasonLines = 5
-
 // text returns why a program failed, in one line.
-func (o Outcome) text() string {
-	lines := strings.Split(strings.TrimSpace(o.Output), "\n")
-	if lines[0] == "" {
-		return o.Why
-	}
-	return o.Why + ": " + strings.Join(lines[max(0, len(lines)-maxReasonLines):], "; ")
-}
+func (o Outcome) text() string { return gateway.Run{Why: o.Why, Output: o.Output}.Text() }
 
 // maxOutput is how much of a program's output is kept.
 const maxOutput = 4 << 10

@@ -19,43 +19,37 @@ func (g *Gate) WaitFollowed(ctx context.Context, rev manifest.Revision) error {
 	if g.hooks == nil {
 		return nil
 	}
-	err := g.hooks.await(ctx, rev, (*gateway.Tracker).Answered)
-	if err == nil {
-		g.pass(ctx, false) // a resync ends next
-	}
-	return err
+	return g.await(ctx, rev, func(t *gateway.Tracker, files gateway.Files) bool {
+		return t.Answered(files) && !g.facts.Passing() // a resync ends next
+	})
 }
 
 // await waits until the tree has a revision, and done accepts the files that are on the disk then.
-func (r *hookRunner) await(ctx context.Context, rev manifest.Revision, done func(*gateway.Tracker, gateway.Files) bool) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-r.started:
-	}
-	if err := r.observe(ctx); err != nil {
+func (g *Gate) await(ctx context.Context, rev manifest.Revision, done func(*gateway.Tracker, gateway.Files) bool) error {
+	t := g.facts.Tracker
+	if err := g.refresh(ctx); err != nil {
 		return err
 	}
-	r.noticeStart(ctx)
-	r.wake.Send()
-	var files *gateway.Files
-	for answered := false; ; {
-		next := r.changed.Next()
-		r.with(func(t *gateway.Tracker) {
-			if placed := t.Record().Placed; files == nil && placed.Revision >= rev {
-				files = &placed
-			}
-			answered = files != nil && done(t, *files)
-		})
-		if answered {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-next:
-		}
+	if g.record().Failure.Process == gateway.Stopped && g.commands().process(ctx) == gateway.Running {
+		g.driver.update(func() { t.Started(time.Now()) })
 	}
+	var files *gateway.Files
+	return g.until(ctx, func(*gateway.Planner) bool {
+		if placed := t.Record().Placed; files == nil && placed.Revision >= rev {
+			files = &placed
+		}
+		return files != nil && done(t, *files)
+	})
+}
+
+// record returns the zero value for a tree without hooks.
+func (g *Gate) record() gateway.Record {
+	if g.hooks == nil {
+		return gateway.Record{}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.facts.Tracker.Record()
 }
 
 // Due returns the first released revision for which the hooks have no result yet, or 0.
@@ -63,38 +57,25 @@ func (g *Gate) Due() manifest.Revision {
 	if g.hooks == nil {
 		return 0
 	}
-	r, _ := g.hooks.state()
-	return g.due(r)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.due()
 }
 
-func (g *Gate) due(r gateway.Record) manifest.Revision {
+// due is Due for a caller that holds the lock.
+func (g *Gate) due() manifest.Revision {
+	r := g.facts.Tracker.Record()
 	if r.Busy() { // the files may have changed without a revision
 		return max(1, min(r.Ended().Revision+1, r.Placed.Revision))
 	}
-	if view, _ := g.View(g.cfg.Tree); view.Revision > r.Placed.Revision {
+	if view, _ := g.given(); view.Revision > r.Placed.Revision {
 		return r.Placed.Revision + 1
 	}
 	return 0
 }
 
 // Failed says which of apply and health has failed last, and why. It returns "" if none has.
-func (g *Gate) Failed() string {
-	if g.hooks == nil {
-		return ""
-	}
-	r, _ := g.hooks.state()
-	return failure(r)
-}
-
-func failure(r gateway.Record) string {
-	switch {
-	case r.Apply.Failed():
-		return "apply has failed: " + outcomeOf(r.Apply).text()
-	case r.Health.Failed():
-		return "the gateway is not healthy: " + outcomeOf(r.Health).text()
-	}
-	return ""
-}
+func (g *Gate) Failed() string { return g.record().WhyFailed() }
 
 func outcomeOf(r *gateway.Run) *Outcome {
 	if r == nil {
@@ -108,35 +89,29 @@ func (g *Gate) Retry() { g.RunAgain() }
 
 // RunAgain is Retry, and returns the names of the hooks that it starts.
 func (g *Gate) RunAgain() (hooks []string) {
-	if g.Status().Refused != nil {
-		hooks = append(hooks, "check")
-	}
-	g.again.Send()
-	if g.hooks == nil {
-		return hooks
-	}
 	failed := false
-	g.hooks.with(func(t *gateway.Tracker) { failed = t.Retry(time.Now()) })
-	g.hooks.wake.Send()
-	if failed && g.hooks.commands().cfg.Hooks.Apply != "" {
+	g.driver.update(func() {
+		if g.facts.AskCheck(); g.refused != nil {
+			hooks = append(hooks, "check")
+		}
+		failed = g.hooks != nil && g.facts.Tracker.Retry(time.Now())
+	})
+	if failed && g.commands().cfg.Hooks.Apply != "" {
 		hooks = append(hooks, string(gateway.Apply))
 	}
-	if failed && g.hooks.commands().cfg.Hooks.Health != "" {
+	if failed && g.commands().cfg.Hooks.Health != "" {
 		hooks = append(hooks, string(gateway.Health))
 	}
 	return hooks
 }
 
-// Placed reports that files of the tree were changed. A *syncer.Syncer does not need to call it.
-func (g *Gate) Placed() {
-	if g.hooks != nil {
-		g.hooks.reports.Add(1)
-		g.hooks.wake.Send()
-	}
+// Recheck looks at the files of hooks.reload_on, and waits until refused files were checked again.
+func (g *Gate) Recheck(ctx context.Context) error {
+	g.lookAtIgnored(ctx, true)
+	var done func() bool
+	g.driver.update(func() { done = g.facts.AskCheck() })
+	return g.until(ctx, func(*gateway.Planner) bool { return g.facts.Refusal.Cause != gateway.ByCheck || done() })
 }
 
-// Recheck checks a refused revision again.
-func (g *Gate) Recheck(ctx context.Context) error {
-	g.again.Send()
-	return ctx.Err()
-}
+// Placed reports that files of the tree were changed. A *syncer.Syncer does not need to call it.
+func (g *Gate) Placed() { g.driver.update(func() { g.reports++ }) }

@@ -27,7 +27,7 @@ func TestWelcomePageIsUnhealthyOnlyAfterAPurge(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, c.page) }))
 			defer site.Close()
-			r := newHookRunner(Config{AuthorFirst: true, Hooks: config.Hooks{Health: site.URL, PIDFile: filepath.Join(t.TempDir(), "pid")}})
+			r := New(Config{AuthorFirst: true, Hooks: config.Hooks{Health: site.URL, PIDFile: filepath.Join(t.TempDir(), "pid")}}).hooks
 			for _, disk := range c.disk {
 				r.notePurge(disk)
 			}

@@ -1,7 +1,6 @@
 package release
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -9,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -41,29 +41,45 @@ func stampsOf(dir, patterns string) (s fileStamps, err error) {
 	return s, nil
 }
 
-// watchIgnored makes apply due when a file of hooks.reload_on has changed, rests, and passes the check.
+// ignoredFiles has the stamps of the files of hooks.reload_on.
+type ignoredFiles struct {
+	mu                       longlock.Mutex
+	known                    bool
+	loaded, previous, warned string
+}
+
 func (g *Gate) watchIgnored(ctx context.Context) {
-	var loaded, previous, warned string
-	first := true
-	for ended := ctx.Err(); ended == nil; ended = wait.For(ctx, reloadOnInterval) {
-		now, err := vfs.Pass(g.hooks.mount, "stat", func() (fileStamps, error) { return stampsOf(g.cfg.Path, g.cfg.Hooks.ReloadOn) }, nil)
-		if err != nil {
-			continue // the tree reports a mount that hangs
-		}
-		if last := g.cfg.Record.Apply; first && (last == nil || now.newest.Before(last.At)) {
-			loaded = now.text
-		}
-		rests := now.text == previous
-		if first, previous = false, now.text; !rests || now.text == loaded {
-			continue
-		}
-		switch why, err := cmp.Or(g.hooks.mainTree(), g).checkReleased(ctx); {
-		case why == "" && err == nil:
-			loaded = now.text
-			g.Placed()
-		case warned != now.text:
-			warned = now.text
-			g.cfg.Logger.Warn("a file of reload_on does not pass the check, so no reload follows", "tree", g.cfg.Tree, "why", why, "err", err)
-		}
+	for ended := ctx.Err(); ended == nil && g.cfg.Hooks.ReloadOn != ""; ended = wait.For(ctx, reloadOnInterval) {
+		g.lookAtIgnored(ctx, false)
+	}
+}
+
+// lookAtIgnored makes apply due if a file of hooks.reload_on has changed and passes the check.
+// Unless its writer is known to have finished, it must be the same as at the last look.
+func (g *Gate) lookAtIgnored(ctx context.Context, finished bool) {
+	if g.hooks == nil || g.cfg.Hooks.ReloadOn == "" {
+		return
+	}
+	f := &g.hooks.ignored
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now, err := vfs.Pass(g.mount, "stat", func() (fileStamps, error) { return stampsOf(g.cfg.Path, g.cfg.Hooks.ReloadOn) }, nil)
+	if err != nil {
+		return // the tree reports a mount that hangs
+	}
+	if last := g.cfg.Record.Apply; !f.known && (last == nil || now.newest.Before(last.At)) {
+		f.loaded = now.text
+	}
+	finished = finished || now.text == f.previous
+	if f.known, f.previous = true, now.text; !finished || now.text == f.loaded {
+		return
+	}
+	switch why, err := g.runMainCheck(ctx); {
+	case why == "" && err == nil:
+		f.loaded = now.text
+		g.Placed()
+	case f.warned != now.text:
+		f.warned = now.text
+		g.cfg.Logger.Warn("a file of reload_on does not pass the check, so no reload follows", "tree", g.cfg.Tree, "why", why, "err", err)
 	}
 }

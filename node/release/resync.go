@@ -20,24 +20,23 @@ func (g *Gate) GatewayRan(ctx context.Context, atStart bool) bool {
 	if g.hooks == nil {
 		return false
 	}
-	main := g.hooks.commands()
+	main := g.commands()
 	return main.findProcess(ctx) == gateway.Running || atStart && main.ranAtStart.Load()
 }
 
 // WaitResynced is WaitFollowed for a disk that has the revision. It waits neither for a stopped gateway, nor for the next
 // scan of one that polls. If the gateway ran before the resync, the new files may have stopped it, so the hooks decide.
 func (g *Gate) WaitResynced(ctx context.Context, rev manifest.Revision, ran bool) (Resynced, error) {
-	r := g.hooks
-	if r == nil {
+	if g.hooks == nil {
 		return Resynced{}, nil
 	}
-	main := r.commands()
+	main := g.commands()
 	hooks := main.cfg.Hooks
 	stopped := func() bool { return !ran && main.findProcess(ctx) == gateway.Stopped }
 	if stopped() {
 		// apply may prepare files or start the gateway. systemctl would wait for a start that waits for this resync.
 		skip := hooks.Apply == "" || strings.Contains(hooks.Apply, "systemctl")
-		err := r.await(ctx, rev, func(t *gateway.Tracker, files gateway.Files) bool {
+		err := g.await(ctx, rev, func(t *gateway.Tracker, files gateway.Files) bool {
 			return skip || t.Answered(files) || t.Record().Loaded.Generation >= files.Generation
 		})
 		if err != nil || stopped() {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/testkit/poll"
 	"github.com/gatesync/gatesync/wait"
@@ -27,12 +28,6 @@ func (l *fakeLog) roll(base, newest, upTo manifest.Revision) {
 	for ch := range l.news {
 		wait.Signal(ch).Send()
 	}
-}
-
-func (l *fakeLog) watchers() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.news)
 }
 
 // commitAt is commit with a rollout that begins at the same moment.
@@ -70,13 +65,12 @@ func TestRolloutIsAwaited(t *testing.T) {
 			if _, err := g.Propose(soon, manifest.Changeset{}); !errors.Is(err, cluster.ErrNotCommitted) || !strings.Contains(err.Error(), "revision 2") {
 				t.Errorf("an edit of a node that waits: %v", err)
 			}
-			watchers := log.watchers()
 			edited := make(chan error)
 			go func() {
 				_, err := g.Propose(t.Context(), manifest.Changeset{})
 				edited <- err
 			}()
-			poll.Until(t, "the edit waits", func() bool { return log.watchers() > watchers })
+			poll.Until(t, "the edit waits", func() bool { return g.Waits().At(gateway.Propose).Lasts() })
 			log.roll(1, 2, 2)
 			poll.Until(t, "2 is released", func() bool { return g.at() == 2 && g.Stays() == "" })
 			if err := <-edited; !errors.Is(err, cluster.ErrNotCommitted) {

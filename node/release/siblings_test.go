@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/testkit/poll"
 )
 
@@ -48,14 +48,15 @@ func TestTreesShareOneCheckAndOneReload(t *testing.T) {
 	hooks := config.Hooks{Check: "test ! -e " + bad, Apply: "true"}
 	site, siteLog := beginBeside(t, shared, "site", hooks)
 	certs, log := beginBeside(t, shared, "certs", config.Hooks{SharedWith: "site"})
-	if other, _ := beginBeside(t, shared, "other", hooks); len(other.hooks.siblings()) > 0 {
+	if other, _ := beginBeside(t, shared, "other", hooks); other.driver == site.driver {
 		t.Error("equal hooks have connected two trees")
 	}
-	site.hooks.reloading.Lock()
+	pause := func(paused bool) { site.driver.update(func() { site.facts.Paused = paused }) }
+	pause(true)
 	log.commit("other", "a", "two")
 	siteLog.commit("other", "a", "two")
 	func() {
-		defer site.hooks.reloading.Unlock()
+		defer pause(false)
 		poll.Until(t, "both are placed", func() bool { return site.Status().Placed == 2 && certs.Status().Placed == 2 })
 	}()
 	poll.Until(t, "both are healthy", func() bool { return site.Status().Healthy == 2 && certs.Status().Healthy == 2 })
@@ -110,9 +111,9 @@ func TestHalfAPairWaitsOnItsAuthor(t *testing.T) {
 		{"the same key", 0, log.edit("a.crt", oldCert+"\n"), nil, 0, false},
 		{"a new key", 0, half[0], nil, 0, true},
 		{"another file", 0, log.edit("b", "b"), half, 0, false},
-		{"the timeout", pairTimeout, half[0], nil, 0, false},
-		{"the next half", pairTimeout, log.edit("a.crt", cert), nil, 0, true},
-		{"both", pairTimeout, log.edit("a.crt", cert), half, 1, false},
+		{"the timeout", gateway.PairTimeout, half[0], nil, 0, false},
+		{"the next half", gateway.PairTimeout, log.edit("a.crt", cert), nil, 0, true},
+		{"both", gateway.PairTimeout, log.edit("a.crt", cert), half, 1, false},
 	} {
 		with, why := g.holdsHalf(time.Unix(1, 0).Add(c.after), []manifest.Change{c.edit}, c.refused)
 		if len(with) != c.with || strings.Contains(why, "no longer matches") != c.waits {
@@ -132,41 +133,24 @@ func TestALoneHalfWaitsOnceAcrossRestarts(t *testing.T) {
 	}
 	cfg := Config{Log: log, Content: log.open, Path: dir, Hooks: config.Hooks{Apply: "true"}, Pairs: func() bool { return true }}
 	author, receiver := New(cfg), New(cfg)
-	author.awaitsPair()
-	receiver.awaitsPair()
-	author.pairs.opened = time.Now().Add(2 * pairTimeout)
+	delayed := func(g *Gate) bool {
+		g.ctx, g.disk = t.Context(), g.placerOf(disk{})
+		g.noteObservation(g.observe())
+		g.driver.planner.Trees = []*gateway.Tree{&g.facts}
+		g.driver.planner.Decide(time.Now())
+		return g.Waits().At(gateway.Load).Cause == gateway.ByKeyPair
+	}
+	delayed(author)
+	delayed(receiver)
+	author.pairs.opened = time.Now().Add(2 * gateway.PairTimeout)
 	if _, why := author.holdsHalf(author.pairs.opened, []manifest.Change{log.edit("a.key", key)}, nil); why != "" {
 		t.Errorf("the key waits again after a restart: %s", why)
 	}
 	log.commit("me", "a.key", key)
-	if delayed, _ := author.awaitsPair(); delayed {
+	if delayed(author) {
 		t.Error("apply waits again on the author")
 	}
-	if delayed, _ := receiver.awaitsPair(); !delayed {
+	if !delayed(receiver) {
 		t.Error("apply does not wait on a receiver")
-	}
-}
-
-// refusingDisk is a tree with a refused edit.
-type refusingDisk struct{ plainSyncer }
-
-func (refusingDisk) Placement(context.Context) (loop.Placement, error) {
-	return loop.Placement{Known: true, Refused: "a.key"}, nil
-}
-
-func TestHalfAPairStopsTheReloadOfACheckedTree(t *testing.T) {
-	log := newLog()
-	oldKey, oldCert := newPEMPair(t)
-	key, _ := newPEMPair(t)
-	log.commit("me", "a.key", oldKey)
-	log.commit("me", "a.crt", oldCert)
-	g := New(Config{Log: log, Content: log.open, Path: t.TempDir(), Hooks: config.Hooks{SharedWith: "site"}})
-	g.begin(2)
-	g.hooks.disk = refusingDisk{}
-	for text, stops := range map[string]bool{key: true, "no key": false} {
-		g.holdsHalf(time.Now(), []manifest.Change{log.edit("a.key", text)}, nil)
-		if why := g.whyUnloadable(t.Context(), true); (why != "") != stops {
-			t.Errorf("the obstacle is %q; want one: %v", why, stops)
-		}
 	}
 }

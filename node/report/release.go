@@ -12,7 +12,7 @@ func (r *Report) releaseStatus(ts *status.TreeStatus, t *trees.Tree, is loop.Sta
 	if s := t.Release.Status(); s != (release.Status{}) {
 		ts.Release = &s
 	}
-	ts.Breakage = r.breakage(t.Config.Name)
+	ts.Breakage, ts.Waits = r.breakage(t.Config.Name), t.Release.Waits()
 	if t.Release.Rollout() != nil {
 		ts.RolloutNeeds = r.rolloutNeeds()
 		if t.Config.Rollout.AuthorFirst {

@@ -3,6 +3,7 @@ package status
 import (
 	"time"
 
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/work"
@@ -247,6 +248,8 @@ type TreeStatus struct {
 	Breakage *Breakage `json:"breakage,omitempty"`
 	// TakenBack is set for a day after a change was taken back, if the tree has rollout.author_first.
 	TakenBack *TakenBack `json:"taken_back,omitempty"`
+	// Waits says why changes are not proposed, placed or loaded now.
+	Waits gateway.Waits `json:"waits,omitempty"`
 	// CheckRefuses has the first local edits that the check refuses. They stay on this node.
 	CheckRefuses []TroubleStatus `json:"check_refuses,omitempty"`
 	// Notices are facts that make changes slower to find, such as inotify limits and

@@ -114,7 +114,7 @@ func (s *Set) Refresh(ctx context.Context) {
 		state := &pb.TreeState{
 			Name: t.Config.Name, Applied: uint64(disk.Revision), Held: uint64(held), HeldWhat: what, Gateway: gatewayState(disk),
 		}
-		state.HeldImport = heldImport(st.Loop)
+		countHeld(state, st.Loop)
 		if all, routine, err := t.Syncer.Worktree().CountCopies(); err == nil {
 			state.Conflicts, state.RoutineCopies = uint64(all), uint64(routine)
 		}
@@ -168,18 +168,24 @@ func Waiting(st loop.Status) (paths int, what string) {
 	return paths, strings.Join(texts, "; ")
 }
 
-// heldImport counts the held files of the tree's first import, or returns repair.HeldPart.
-func heldImport(st loop.Status) (files uint64) {
+// countHeld counts the edits that the check holds, by their cause.
+func countHeld(state *pb.TreeState, st loop.Status) {
 	for _, p := range st.Noted[loop.GuardCheck] {
-		switch reason := repair.ParseReason(st.Notes[p].Why); {
+		reason := st.Notes[p].Reason()
+		switch {
+		case reason.IsHalf():
+			state.HeldHalves++
+		case reason.IsUntried():
+			state.HeldUntried++
+		}
+		switch {
 		case !st.Notes[p].Entry.IsLeaf():
 		case reason.Part:
-			return repair.HeldPart
+			state.HeldImport = repair.HeldPart
 		case reason.Import:
-			files++
+			state.HeldImport = min(state.HeldImport+1, repair.HeldPart)
 		}
 	}
-	return files
 }
 
 // belowRoot returns sorted paths without the root.

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -17,10 +18,10 @@ func (p *parts) othersServe() bool {
 	if m, shared := n.Log.Shares(p.name).MountOf(n.File.Node); shared && len(m.Members) > 1 {
 		return false
 	}
-	silent, failing := false, false
+	main, silent, failing := cmp.Or(p.Settings().Hooks.SharedWith, p.name), false, false
 	for _, m := range n.Log.Members() {
 		states, alive := n.Peer(m.ID)
-		i := slices.IndexFunc(states, func(t *pb.TreeState) bool { return t.GetName() == p.name })
+		i := slices.IndexFunc(states, func(t *pb.TreeState) bool { return t.GetName() == main })
 		switch {
 		case m.ID == n.File.Node || m.Witness:
 		case !alive || i >= 0 && states[i].GetGateway() == nil: // a tree that opens has no state yet
@@ -28,7 +29,7 @@ func (p *parts) othersServe() bool {
 		case i < 0:
 		case states[i].GetGateway().GetFailure() != nil || states[i].GetFailed() != "":
 			failing = true
-		case len(states[i].GetHooks()) > 0:
+		case len(states[i].GetHooks()) > 0 || states[i].GetHealth().GetBusy():
 			return true
 		}
 	}

@@ -1,0 +1,86 @@
+package virtual
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// waits expects a wait in `status --json`. It asks often at first, because some waits are short.
+func (s *session) waits(args []string) error {
+	timeout, err := time.ParseDuration(cmp.Or(cmp.Or(args[3:]...), "0s"))
+	for begun := time.Now(); err == nil; time.Sleep(10*time.Millisecond + time.Since(begun)/50) {
+		var now status.Status
+		var found gateway.Waits
+		_ = json.Unmarshal([]byte(s.node.Ask("status", "--json").Output), &now) // the daemon may be starting
+		if i := slices.IndexFunc(now.Trees, func(t status.TreeStatus) bool { return t.Name == args[0] }); i >= 0 {
+			found = now.Trees[i].Waits
+		}
+		if slices.ContainsFunc(found, func(w gateway.Wait) bool { return string(w.Stage) == args[1] && string(w.Cause) == args[2] }) {
+			return nil
+		}
+		if time.Since(begun) >= timeout {
+			err = fmt.Errorf("tree %s on %s has only the waits %q", args[0], s.node.Name, found)
+		}
+	}
+	return err
+}
+
+func TestEachCauseHasAScriptAndARowInTheManual(t *testing.T) {
+	t.Parallel()
+	all := func(pattern string) (text string) {
+		paths, _ := filepath.Glob(pattern) // the pattern is valid
+		for _, path := range paths {
+			text += readFile(t, path)
+		}
+		return text
+	}
+	causes := regexp.MustCompile(`\bCause += "(.+)"`).FindAllStringSubmatch(all("../../internal/gateway/*.go"), -1)
+	if len(causes) == 0 {
+		t.Fatal("package gateway declares no cause")
+	}
+	scripts, manual := all("testdata/*.txt"), all("../../docs/design/hooks.md")
+	for _, cause := range causes {
+		if !regexp.MustCompile(`(?m)^[^#\n]*\bwaits \w+ \w+ ` + cause[1] + `\b`).MatchString(scripts) {
+			t.Errorf("no script expects a wait for %s", cause[1])
+		}
+		if !strings.Contains(manual, "\n| `"+cause[1]+"` |") {
+			t.Errorf("the table of waits lacks %s", cause[1])
+		}
+	}
+}
+
+// churn writes a file every second. With a limit, all gateways must serve each version, or a later one, in that time.
+func (s *session) churn(args []string) error {
+	file := args[0]
+	seconds, err := strconv.Atoi(args[1])
+	limit, limitErr := strconv.Atoi(cmp.Or(cmp.Or(args[2:]...), "0"))
+	err = errors.Join(err, limitErr)
+	var written []string
+	for i := 0; i < seconds+limit && err == nil; i++ {
+		if !s.awaitThaw() {
+			return errInterrupted
+		}
+		for _, n := range s.Gateways() {
+			if limit > 0 && i >= limit && !slices.Contains(written[i-limit:], n.Gateway.Serves()[file]) {
+				return fmt.Errorf("%s is more than %d s behind in %s", n.Name, limit, file)
+			}
+		}
+		if text := s.Timeline.Elapsed().String(); i < seconds {
+			err, written = s.edit(file, text), append(written, contentOf(file, text))
+		}
+		time.Sleep(time.Second)
+	}
+	return err
+}

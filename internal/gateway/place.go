@@ -1,0 +1,182 @@
+package gateway
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// The pauses before refused files are checked again, because the reason may have been another one than the files:
+// a name that cannot be resolved, or a missing program.
+const (
+	firstRecheckDelay = 5 * time.Second
+	maxRecheckDelay   = 5 * time.Minute
+	refetchDelay      = time.Second
+)
+
+// placements is what the planner remembers about the revisions of a tree.
+type placements struct {
+	ordered manifest.Revision // no commit up to this one waits for another tree
+
+	history            []manifest.Commit // a cache for commitsIn
+	readAfter, readTo  manifest.Revision
+	checking           bool
+	judged             *manifest.Revision // by the last check
+	context            checkContext       // of the last check
+	checkEnd           time.Time
+	rechecks           int // of the same files in a row
+	asked, begun, done int // count the calls of AskCheck
+}
+
+// checkContext identifies what a check reads beside the committed files.
+type checkContext struct {
+	notes       loop.NotesVersion
+	others      uint64
+	mainRefused manifest.Revision // the changes of two trees may only pass together
+}
+
+// Limit returns the newest revision that a pin, a rollout and the other trees let a tree take, and why it is no newer.
+func (p *Planner) Limit(t *Tree) (upTo manifest.Revision, why []Wait) {
+	if upTo = t.Log.ReleasedTo(p.Self); t.Pin.Lasts() {
+		upTo = min(upTo, t.Pin.From-1)
+	}
+	why = []Wait{t.Pin, p.rolloutWait(t)}
+	for _, o := range p.others(t) {
+		if limit := p.orderLimit(t, o, upTo); limit < upTo {
+			w := behind(o)
+			upTo, w.From = limit, limit+1
+			why = append(why, w)
+		}
+	}
+	t.ordered = max(t.ordered, upTo)
+	return upTo, why
+}
+
+func (p *Planner) rolloutWait(t *Tree) Wait {
+	r := t.Log.Rollout
+	if r.Reached(p.Self) {
+		return Wait{}
+	}
+	return Wait{
+		Cause: ByRollout, From: t.Log.ReleasedTo(p.Self) + 1, Stuck: r.State == manifest.RolloutPaused,
+		Why:    fmt.Sprintf("the rollout of revision %d has not reached this node yet", r.Newest),
+		Detail: "`gatesync rollout status` shows how far it is",
+	}
+}
+
+// orderLimit returns the newest revision up to upTo with which a tree does not overtake another one. If their commits
+// alternate, the main tree goes last, because it names the other's files. Edits of this disk and take-backs never wait.
+func (p *Planner) orderLimit(t, other *Tree, upTo manifest.Revision) manifest.Revision {
+	if upTo <= t.ordered || !other.Disk.Known || !other.moves() || !t.filled() { // a joiner must not take an older, empty state
+		return upTo
+	}
+	urgent := func(c manifest.Commit) bool { return c.TakesBack != 0 || p.isOwnEdit(c) }
+	mine, theirs := t.commitsIn(t.ordered, upTo), other.commitsIn(other.Disk.Revision, p.awaitedUpTo(t, other))
+	if len(mine) == 0 || len(theirs) == 0 || slices.ContainsFunc(mine, urgent) {
+		return upTo
+	}
+	switch first := theirs[0].Revision; {
+	case !t.isMain() && theirs[len(theirs)-1].Revision >= mine[0].Revision, first >= mine[len(mine)-1].Revision:
+		return upTo
+	case first > other.Log.ReleasedTo(p.Self): // the other tree has all that it may have, and may always be on trial
+		return max(first, mine[0].Revision) - 1
+	}
+	return mine[0].Revision - 1
+}
+
+func (p *Planner) isOwnEdit(c manifest.Commit) bool {
+	return c.ID.Node == p.Self && (c.Origin.Kind != manifest.FromAPI || c.Retry.Kept)
+}
+
+// awaitedUpTo returns the newest revision of another tree for which a tree may wait. A node that tries a
+// change waits only for older rollouts, so that two rollouts never wait for each other.
+func (p *Planner) awaitedUpTo(t, other *Tree) manifest.Revision {
+	if r := other.Log.Rollout; r != nil && (r.State == manifest.RolloutPaused || p.OnTrial(t) && r.Base >= t.Log.Rollout.Base) {
+		return other.Log.ReleasedTo(p.Self)
+	}
+	return other.Log.Revision
+}
+
+// moves reports whether a tree goes on without an operator. No tree waits for one that does not.
+func (t *Tree) moves() bool { return !t.Disk.Stalled && !t.Pin.Lasts() && !t.Refusal.Lasts() }
+
+func (t *Tree) filled() bool { return t.Disk.Known && t.Disk.Checksum != 0 }
+
+// arriving reports whether a tree starts, or has yet to place changes that it may take.
+func (p *Planner) arriving(t *Tree) bool {
+	upTo, _ := p.Limit(t)
+	return !t.Disk.Known || len(t.commitsIn(t.Disk.Revision, upTo)) > 0
+}
+
+// commitsIn returns the commits after one revision and up to another, except for challenges. It returns none if the history has a gap.
+func (t *Tree) commitsIn(after, upTo manifest.Revision) []manifest.Commit {
+	if after >= upTo {
+		return nil
+	}
+	if after < t.readAfter || t.readTo != t.Log.Revision {
+		commits, whole := t.Since(after)
+		if !whole {
+			return nil
+		}
+		t.history, t.readAfter, t.readTo = nil, after, t.Log.Revision
+		for _, c := range commits {
+			if !IsChallenge(c) {
+				c.Changes = nil // they can be large
+				t.history = append(t.history, c)
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(t.history), func(c manifest.Commit) bool { return c.Revision <= after || c.Revision > upTo })
+}
+
+// nextCheck reports whether the files up to a revision are judged now, and whether an earlier refusal of them is void.
+func (p *Planner) nextCheck(now time.Time, t *Tree, upTo manifest.Revision, plan *Plan) (check, again bool) {
+	if !t.Checked || t.checking {
+		return false, false
+	}
+	context := checkContext{notes: t.Disk.Notes}
+	for _, o := range p.others(t) {
+		if t.isMain() && o.moves() && (!o.Disk.Known || !t.filled()) && p.arriving(o) { // Limit does not order trees that start
+			return false, false
+		}
+		if context.others += o.Disk.Checksum + o.Disk.Changes; o.isMain() && o.Refusal.Lasts() && o.judged != nil {
+			context.mainRefused = *o.judged
+		}
+	}
+	delay := backoff.Delay(firstRecheckDelay, maxRecheckDelay, t.rechecks)
+	if t.Refusal.Cause == ByContent {
+		delay = refetchDelay
+	}
+	switch refused := t.Refusal.Lasts(); {
+	case t.asked > t.begun, refused && context != t.context:
+		again, t.rechecks = true, 0
+	case refused && plan.reached(now, t.checkEnd.Add(delay)):
+		again, t.rechecks = true, t.rechecks+1
+	case t.judged != nil && *t.judged == upTo:
+		return false, false
+	}
+	if again || !t.Refusal.Lasts() {
+		t.checkEnd = time.Time{}
+	}
+	t.checking, t.judged, t.context, t.begun = true, &upTo, context, t.asked
+	return true, again
+}
+
+// CheckEnded notes the end of TreePlan.Check.
+func (t *Tree) CheckEnded(now time.Time) {
+	if t.checking, t.checkEnd, t.done = false, cmp.Or(t.checkEnd, now), t.begun; !t.Refusal.Lasts() {
+		t.rechecks = 0
+	}
+}
+
+// AskCheck has the newest files judged again. The result reports whether that has happened.
+func (t *Tree) AskCheck() (done func() bool) {
+	t.asked++
+	asked := t.asked
+	return func() bool { return t.done >= asked }
+}

@@ -1,0 +1,120 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/policy/repair"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// This file takes local edits to the log: through the check, and then as an offer to the planner.
+
+// maxTimedPaths is the size of the largest batch that is dated.
+const maxTimedPaths = 256
+
+// Check implements syncer.Check.
+func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (pass []manifest.Change, why string, err error) {
+	if gateway.OnlyChallenges(changes) {
+		return changes, "", nil
+	}
+	with, why := g.holdsHalf(time.Now(), changes, refused)
+	if why != "" {
+		return nil, repair.Reason{Cause: repair.HalfPair, Text: why}.String(), nil
+	}
+	if pass, why, err = g.checkEdits(ctx, changes, with); why != "" || err != nil || !g.triesEdits() {
+		return pass, why, err
+	}
+	w, err := g.untried(ctx, pass)
+	if w.Lasts() {
+		return nil, repair.Reason{Cause: repair.NotTried, Text: w.Why}.String(), nil
+	}
+	return pass, "", err
+}
+
+func (g *Gate) triesEdits() bool { return g.cfg.AuthorFirst && g.hooks != nil }
+
+// untried says why some edits are held until the gateway can try them.
+func (g *Gate) untried(ctx context.Context, edits []manifest.Change) (gateway.Wait, error) {
+	view, _ := g.View(g.cfg.Tree)
+	if firstImport := view.Manifest == nil || view.Manifest.Len() == 0; firstImport || !g.cfg.OthersServe() {
+		return gateway.Wait{}, nil
+	}
+	probe := gateway.Run{OK: true}
+	if main := g.commands(); main.cfg.Hooks.Health != "" {
+		probe = main.probe(ctx)
+	} else {
+		probe.Process = main.process(ctx)
+	}
+	if err := g.refresh(ctx); err != nil {
+		return gateway.Wait{}, err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.planner().Untried(&g.facts, edits, probe), nil
+}
+
+// Propose implements Log. It waits until the planner admits the edits.
+func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error) {
+	t, offer := &g.facts, g.offer(ctx, c.Changes)
+	g.driver.update(func() { g.planner().Offer(t, offer) })
+	defer g.driver.update(func() { t.Withdraw(offer) })
+	var w gateway.Wait
+	_ = g.until(ctx, func(p *gateway.Planner) (giveUp bool) { // after an error, w has the better reason
+		w, giveUp = p.Admit(t, offer)
+		return giveUp || !w.Lasts()
+	})
+	switch {
+	case w.Cause == gateway.ByDeployment:
+		return manifest.Result{}, cluster.NotCommitted(ErrDeploying)
+	case w.Lasts():
+		return manifest.Result{}, cluster.NotCommitted(errors.New(w.String()))
+	case !offer.Challenge:
+		c.Rollout = g.Rollout()
+	}
+	return g.Log.Propose(ctx, c)
+}
+
+func (g *Gate) offer(ctx context.Context, edits []manifest.Change) *gateway.Offer {
+	offer := &gateway.Offer{Marks: map[*gateway.Tree]uint32{}, Challenge: gateway.OnlyChallenges(edits)}
+	for _, o := range g.driver.open() {
+		if o != g {
+			offer.Marks[&o.facts], _ = o.disk.Mark(ctx) // a tree that closes has no earlier edit
+		}
+	}
+	if len(offer.Marks) > 0 {
+		offer.First, offer.Last = g.writtenIn(edits)
+	}
+	return offer
+}
+
+// writtenIn returns when some edits were made, or zero times if that is unknown. A deletion has the time of its directory.
+func (g *Gate) writtenIn(edits []manifest.Change) (first, last time.Time) {
+	if len(edits) == 0 || len(edits) > maxTimedPaths {
+		return first, last
+	}
+	times, err := vfs.Pass(g.mount, "stat", func() (times []time.Time, _ error) {
+		for _, c := range edits {
+			var st unix.Stat_t
+			for p := c.Path; unix.Lstat(filepath.Join(g.cfg.Path, string(p)), &st) != nil; p = p.Dir() {
+				if p == "" {
+					return nil, unix.ENOENT
+				}
+			}
+			times = append(times, time.Unix(st.Ctim.Unix()))
+		}
+		return times, nil
+	}, nil)
+	if err != nil {
+		return first, last // the tree reports a directory that is gone or hangs
+	}
+	return slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare)
+}
