@@ -42,7 +42,7 @@ func TestWhatIsTriedAgain(t *testing.T) {
 		"a! x y":                   "",
 		"a w x y z":                "",
 		"a ban; a ban x; a ban":    "a:ban",
-		"a x.crt; a x.key y":       "a:y",
+		"a x.crt; a x.key y":       "a:x.crt a:x.key",
 		"a x; a -old":              "",
 		"a x; b -old":              "b:old",
 		"a x; b y; c! z; a w; b v": "a:w b:y b:v c:z",

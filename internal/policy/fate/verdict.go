@@ -7,12 +7,8 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-const (
-	// maxGuesses is how many take-backs may leave files on a broken gateway. The next one takes all.
-	maxGuesses = 3
-	// busyCommits is how many commits of one trial show that a program writes a file all the time, such as a deny list.
-	busyCommits = 3
-)
+// maxGuesses is how many take-backs may leave files on a broken gateway. The next one takes all.
+const maxGuesses = 3
 
 // Failure is what is known about the gateway on which a trial has failed.
 type Failure struct {
@@ -81,10 +77,11 @@ func (v *Verdict) retry(g *group, node string, kept bool) {
 }
 
 // sortSuspects puts the most likely cause first, and returns how many groups to blame. That is one,
-// unless too many were changed together to guess among them.
+// unless too many were changed together to guess among them. A file that keeps changing, such as a deny list, comes last,
+// because its writer would go on from the old content.
 func (f Failure) sortSuspects(tried []*group) int {
 	innocence := func(a, b *group) int {
-		return cmp.Or(cmp.Compare(min(len(a.commits)/busyCommits, 1), min(len(b.commits)/busyCommits, 1)),
+		return cmp.Or(cmp.Compare(len(a.commits), len(b.commits)),
 			cmp.Compare(max(a.commits[0].Revision, f.Since), max(b.commits[0].Revision, f.Since)))
 	}
 	slices.SortStableFunc(tried, func(a, b *group) int {
