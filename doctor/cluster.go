@@ -104,6 +104,7 @@ func unreachable(s *checkBuilder, c Cluster, m Member) {
 		return
 	}
 	down := diagnosis.Down{Name: m.Name, Address: m.Address, Why: m.Err, Successor: m.Successor, Quorum: c.Quorum, Isolated: c.isolated()}
+	down.TimedOut = m.TimedOut
 	down.Briefly = m.BrieflySilent
 	s.found(m.Name, down.Finding())
 }
@@ -185,7 +186,7 @@ func (c Cluster) voters() diagnosis.Voters {
 			v.Total++
 		}
 		if m.Voter && m.Err != "" {
-			v.AddDown(m.Name, m.Err)
+			v.AddDown(m.Name, m.TimedOut)
 			v.Blocked = v.Blocked && m.Heard
 		}
 	}

@@ -134,6 +134,7 @@ type Member struct {
 	HasClock bool          `json:"clock_known"`
 	CertEnds time.Time     `json:"certificate_ends"`
 	Sights   []Sight       `json:"sights,omitempty"`
+	TimedOut bool          `json:"timed_out,omitempty"` // with Err: no answer came
 	// Successor names another member that answers at its address, as the daemon has found.
 	Successor string `json:"successor,omitempty"`
 	// BrieflySilent is set if the daemon has heard it too recently to advise its removal.

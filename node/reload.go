@@ -60,9 +60,11 @@ func (n *replication) startTrees(s *stages) error {
 	}
 	n.settings.follow(n.supervisors.Configure)
 	watch := func(ctx context.Context, tree string) (context.Context, func()) {
-		return n.loops.Watch(ctx, report.TreePart+tree)
+		return n.loops.Watch(pulse.In(ctx, pulse.Tree), report.TreePart+tree)
 	}
-	s.run("settings of the trees", treeStopTimeout, func(ctx context.Context) error { return n.supervisors.Run(ctx, watch) }).flushes()
+	s.runIn(pulse.Outside, "settings of the trees", treeStopTimeout, func(ctx context.Context) error {
+		return n.supervisors.Run(ctx, watch)
+	}).flushes()
 	return nil
 }
 

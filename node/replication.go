@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/node/internal/tree"
 	"github.com/gatesync/gatesync/node/opener"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -51,9 +52,9 @@ func (n *replication) open() {
 		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: n.opts.Host.BootID(), DryRun: n.opts.DryRun,
 		Visit: n.opts.Visit, Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees,
 		Launcher: n.opts.Launcher, Logger: n.logger, Newest: n.newestSettings, Host: n.opts.Host, LostLock: n.lockRuns.LostLock,
-		Stuck: func(id cluster.NodeID) []string {
+		Unwritable: func(id cluster.NodeID) bool {
 			h, _ := n.peers.Last(id)
-			return h.State.GetStuck()
+			return h.State.GetUnwritable()
 		},
 		Peer: func(id cluster.NodeID) ([]*pb.TreeState, bool) {
 			h, _ := n.peers.Last(id)
@@ -76,15 +77,15 @@ func (n *replication) start(s *stages) error {
 	if n.opts.Visit {
 		return nil
 	}
-	s.run("states of the trees", time.Second, n.trees.Observe)
+	s.runIn(pulse.Outside, "states of the trees", time.Second, n.trees.Observe)
 	s.run("early staging", time.Second, func(ctx context.Context) error { return n.trees.StageEarly(ctx, n.blobs.Arrivals()) }).flushes()
 	s.run("ignored paths", time.Second, n.untrackIgnored)
 	s.run("expiry of locks", time.Second, func(ctx context.Context) error { return locks.Expire(ctx, n.clusterLog(), n.ownRole.Observes) })
 	s.run("lost locks", time.Second, n.lockRuns.Run)
 	s.run("held deletions", time.Second, n.deletions.Run)
-	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
+	s.runIn(pulse.Outside, "summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("keeper", time.Second, n.keeper.Run).flushes()
-	s.run("targets", 2*time.Second, n.upkeep.Run)
+	s.runIn(pulse.Outside, "targets", 2*time.Second, n.upkeep.Run)
 	s.run("refill", time.Second, n.refill).flushes()
 	s.run("cleanup", time.Second, n.cleanup().Run).flushes()
 	s.run("repair", time.Second, n.repair.Run).flushes()

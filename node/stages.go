@@ -45,7 +45,11 @@ func newStages(logger *slog.Logger, patience time.Duration) *stages {
 
 // run starts a part: fn works until its context ends.
 func (s *stages) run(name string, limit time.Duration, fn func(context.Context) error) *stage {
-	ctx, cancel := context.WithCancel(platform.With(context.Background(), s.host))
+	return s.runIn(pulse.Inside, name, limit, fn)
+}
+
+func (s *stages) runIn(scope pulse.Scope, name string, limit time.Duration, fn func(context.Context) error) *stage {
+	ctx, cancel := context.WithCancel(pulse.In(platform.With(context.Background(), s.host), scope))
 	done := make(chan struct{})
 	st := &stage{name: name, stop: cancel, done: done, limit: limit}
 	s.list = append(s.list, st)
@@ -65,7 +69,7 @@ const treeStopTimeout = 3 * time.Second
 
 // runTree starts the part of a tree. A tree flushes its records to the data directory when it stops.
 func (s *stages) runTree(tree string, fn func(context.Context) error) {
-	s.run(report.TreePart+tree, treeStopTimeout, fn).flushes()
+	s.runIn(pulse.Tree, report.TreePart+tree, treeStopTimeout, fn).flushes()
 }
 
 // closer adds a part that is open and has no Run. It is closed when its turn to stop comes.

@@ -29,6 +29,7 @@ import (
 	"github.com/gatesync/gatesync/node/opener"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/trees"
+	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -133,7 +134,7 @@ func (n *storage) start(s *stages) {
 	s.run("network", time.Second, n.server.Run).flushes()        // calls of other nodes may be writing
 	s.closer("carrier", 2*time.Second, n.closeCarrier).flushes() // it writes received content
 	if n.share != nil {
-		s.run("share", 2*time.Second, n.share.Run)
+		s.runIn(pulse.Outside, "share", 2*time.Second, n.share.Run)
 	}
 	s.closer("log", 2*time.Second, n.log.Close).flushes()
 	s.run("data directory", time.Second, n.presence.Run)

@@ -2,10 +2,9 @@ package node
 
 import (
 	"context"
-	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/node/report"
+	"github.com/gatesync/gatesync/pulse"
 )
 
 // supervise starts Options.Supervise as the last part, unless the start has failed.
@@ -20,15 +19,9 @@ func (n *process) supervise(s *stages) {
 // trees, the share or other machines, because a new process would wait for the same mount.
 func (n *process) stuckInside() (loops []string) {
 	for _, l := range n.loops.Stuck(time.Now()) {
-		if !waitsOutside(l.Name) {
+		if l.Scope == pulse.Inside {
 			loops = append(loops, l.String())
 		}
 	}
 	return loops
-}
-
-// waitsOutside reports whether a loop can wait for a tree, the share or a target.
-func waitsOutside(loop string) bool {
-	part, _, _ := strings.Cut(loop, ": ")
-	return strings.HasPrefix(part, report.TreePart) || strings.HasSuffix(part, " of the trees") || part == "share" || part == "targets"
 }

@@ -11,12 +11,14 @@ import (
 
 func TestAHungMountIsNoReasonForARestart(t *testing.T) {
 	var n process
-	for _, name := range []string{"tree conf", "tree conf: scans", "summaries of the trees", "share", "targets: dmz", "members"} {
-		ctx, done := n.loops.Watch(context.Background(), name)
+	for name, scope := range map[string]pulse.Scope{"tree conf": pulse.Tree, "share": pulse.Outside, "members": pulse.Inside} {
+		ctx, done := n.loops.Watch(pulse.In(context.Background(), scope), name)
 		defer done()
+		ctx, ended := pulse.Part(ctx, "part")
+		defer ended()
 		pulse.Busy(ctx, -time.Second)
 	}
-	if got := n.stuckInside(); len(got) != 1 || !strings.HasPrefix(got[0], "members ") {
+	if got := n.stuckInside(); len(got) != 1 || !strings.HasPrefix(got[0], "members: ") {
 		t.Errorf("got %q, want only members", got)
 	}
 }

@@ -21,10 +21,26 @@ type Board struct {
 	loops map[*loopState]struct{}
 }
 
+// Scope says what a loop works on.
+type Scope uint8
+
+// The scopes.
+const (
+	Inside  Scope = iota // only the daemon's own state
+	Outside              // it may wait for a mount or for another machine
+	Tree                 // it brings a tree its files
+)
+
+type scopeKey struct{}
+
+// In returns a context whose new loops have a scope.
+func In(ctx context.Context, s Scope) context.Context { return context.WithValue(ctx, scopeKey{}, s) }
+
 // loopState is the state of one loop.
 type loopState struct {
 	board   *Board
 	name    string
+	scope   Scope
 	since   time.Time     // the beginning of the round, or the last progress in it; zero while it is idle
 	timeout time.Duration // of the round
 }
@@ -39,6 +55,7 @@ func (b *Board) Watch(ctx context.Context, name string) (loop context.Context, d
 		return ctx, func() {}
 	}
 	l := &loopState{board: b, name: name}
+	l.scope, _ = ctx.Value(scopeKey{}).(Scope)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.loops == nil {
@@ -87,8 +104,9 @@ func set(ctx context.Context, since time.Time, timeout time.Duration) {
 
 // Stuck is a loop that has made no progress within its timeout.
 type Stuck struct {
-	Name string
-	For  time.Duration // since the last progress
+	Name  string
+	For   time.Duration // since the last progress
+	Scope Scope
 }
 
 func (s Stuck) String() string {
@@ -101,7 +119,7 @@ func (b *Board) Stuck(now time.Time) (stuck []Stuck) {
 	defer b.mu.Unlock()
 	for l := range b.loops {
 		if d := now.Sub(l.since); !l.since.IsZero() && d > l.timeout {
-			stuck = append(stuck, Stuck{l.name, d})
+			stuck = append(stuck, Stuck{l.name, d, l.scope})
 		}
 	}
 	slices.SortFunc(stuck, func(a, b Stuck) int { return strings.Compare(a.Name, b.Name) })

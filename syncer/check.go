@@ -34,9 +34,9 @@ func (s *Syncer) check(ctx context.Context, e *loop.Propose) bool {
 	if judge == nil && !s.onMount() {
 		return true
 	}
-	view, _ := s.cfg.Log.View(s.cfg.Tree)
+	wasEmpty := s.isEmpty()
 	pass, why, err := s.passing(ctx, *e, judge)
-	if why != "" && isEmpty(view) && s.importArrives(ctx, e.Changes) {
+	if why != "" && wasEmpty && s.importArrives(ctx, e.Changes) {
 		why, err = "", errors.New("the cluster's files have arrived during the check")
 	}
 	if ctx.Err() != nil {
@@ -53,22 +53,21 @@ func (s *Syncer) check(ctx context.Context, e *loop.Propose) bool {
 // importTimeout is how long a joiner's first refusal waits for the founder's files.
 const importTimeout = 5 * time.Second
 
-func isEmpty(v manifest.View) bool { return v.Manifest == nil || v.Manifest.Len() == 0 }
+func (s *Syncer) isEmpty() bool {
+	view, _ := s.cfg.Log.View(s.cfg.Tree)
+	return view.Manifest == nil || view.Manifest.Len() == 0
+}
 
-// importArrives reports whether a joiner's empty tree gets its files soon. Without them, the check refuses valid edits.
+// importArrives reports whether an empty tree has got its files. A joiner waits for them, because its check refuses
+// valid edits until then.
 func (s *Syncer) importArrives(ctx context.Context, edits []manifest.Change) bool {
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
 	defer cancel()
-	arrived := func(*loop.Loop) bool {
-		view, _ := s.cfg.Log.View(s.cfg.Tree)
-		return !isEmpty(view)
-	}
 	st, err := s.LoopStatus(ctx)
-	wasHeld := slices.ContainsFunc(edits, func(c manifest.Change) bool { return st.Notes[c.Path].Guard != "" })
-	if err != nil || wasHeld || len(st.Noted[loop.GuardJoiner]) == 0 {
-		return !wasHeld && arrived(nil)
+	if err != nil || slices.ContainsFunc(edits, func(c manifest.Change) bool { return st.Notes[c.Path].Guard != "" }) {
+		return false // a recheck or an approval
 	}
-	return s.until(ctx, arrived) == nil
+	return !s.isEmpty() || len(st.Noted[loop.GuardJoiner]) > 0 && s.until(ctx, func(*loop.Loop) bool { return !s.isEmpty() }) == nil
 }
 
 // passing returns the changes to propose for a batch. If some must be withheld, the others are checked again without them.

@@ -37,8 +37,20 @@ func (s *Syncer) Settle(ctx context.Context) error {
 		return err
 	}
 	s.inbox.post(loop.Recheck{})
-	// The loop now has work for each path that the scan has found. Settle does
-	// not wait for files that are written from now on.
+	return s.awaitWork(ctx)
+}
+
+// Flush is Settle for the command of another node. Paths with temporary names keep their delay, because
+// that node cannot know whether a tool is still at work here.
+func (s *Syncer) Flush(ctx context.Context) error {
+	if err := s.Rescan(ctx); err != nil {
+		return err
+	}
+	return s.awaitWork(ctx)
+}
+
+// awaitWork waits for the work that a scan has found, but not for files that are written from now on.
+func (s *Syncer) awaitWork(ctx context.Context) error {
 	mark, err := ask(ctx, s, (*loop.Loop).Mark)
 	if err != nil {
 		return err

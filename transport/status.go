@@ -45,6 +45,13 @@ func (e *RemoteError) Error() string {
 	return text
 }
 
+// TimedOut reports whether a call got no answer. It reads the text, because gRPC keeps nothing else of a failed dial.
+func TimedOut(err error) bool {
+	return err != nil && slices.ContainsFunc([]string{"no answer in time", "deadline exceeded", noAnswer}, func(s string) bool {
+		return strings.Contains(err.Error(), s)
+	})
+}
+
 // noAnswer says why a node may be silent although its machine answers.
 const noAnswer = "the machine answers and its gatesync does not: it hangs or was stopped (`gatesync doctor` there says why)"
 

@@ -35,7 +35,7 @@ func (x *treeReceiver) noteAfterDue(p plan) error {
 func (x *treeReceiver) finish(ctx context.Context) error {
 	x.finishCopy()
 	x.nameConflicts()
-	failed := slices.ContainsFunc(x.lines, func(l Line) bool { return l.What == WhatFailed && l.Why != whyVanished })
+	failed := slices.ContainsFunc(x.lines, Line.failed)
 	if x.r.cfg.After == nil || x.hello.GetDryRun() || failed {
 		return nil
 	}

@@ -30,9 +30,6 @@ type Copy struct {
 // CodeNoDirectory is the code of a RefusedError for a root that is no directory.
 const CodeNoDirectory = "no-directory"
 
-// Guarded reports whether the deletion guard has held the path.
-func (l Line) Guarded() bool { return l.What == WhatHeld && l.Why == whyMass }
-
 func (c *Copy) message() *pb.PushCopy {
 	if c == nil {
 		return nil

@@ -17,7 +17,7 @@ func (x *treeReceiver) keepReplaced(steps []loop.Step) []loop.Step {
 		lacking = slices.Sorted(maps.Keys(x.skip))
 	}
 	for _, l := range x.lines {
-		if l.What == WhatFailed && l.Why != whyVanished {
+		if l.failed() {
 			lacking = append(lacking, l.Path)
 		}
 	}

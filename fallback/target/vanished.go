@@ -17,6 +17,12 @@ const WhatVanished = "vanished"
 
 const whyVanished = "was deleted from the source during the push"
 
+// failed reports whether a path has failed although the source still has it.
+func (l Line) failed() bool { return l.What == WhatFailed && l.Why != whyVanished }
+
+// Guarded reports whether the deletion guard has held the path.
+func (l Line) Guarded() bool { return l.What == WhatHeld && l.Why == whyMass }
+
 // Vanished counts the paths that were deleted from the source during the push.
 func (s Summary) Vanished() int { return s.lines(WhatVanished) }
 

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/oldernode"
 	"github.com/gatesync/gatesync/internal/policy/lostedit"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
@@ -320,5 +321,8 @@ func (s *localService) askApplied(ctx context.Context, id cluster.NodeID, want *
 		return nil, fmt.Errorf("ask %s: %w", id, err)
 	}
 	res, err := pb.NewClusterClient(conn).Applied(ctx, want)
+	for _, t := range res.GetTrees() {
+		oldernode.TreeState(t)
+	}
 	return res.GetTrees(), err
 }

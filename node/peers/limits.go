@@ -2,6 +2,7 @@ package peers
 
 import (
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/oldernode"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -36,7 +37,7 @@ func clean(s *pb.NodeState) {
 	}
 	s.Voters = plainTexts(s.GetVoters(), maxVoters, maxDigest)
 	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
-	s.Drained = s.GetDrained() || s.GetUnready() == olderDrained
+	oldernode.NodeState(s)
 	s.Version = cluster.PlainText(s.GetVersion(), maxVersion)
 	s.Zone = cluster.PlainText(s.GetZone(), maxVersion)
 	cleanTargets(s)
@@ -86,6 +87,3 @@ func cleanTargets(s *pb.NodeState) {
 		t.Error, t.State = cluster.PlainText(t.GetError(), maxTargetError), cluster.PlainText(t.GetState(), maxVersion)
 	}
 }
-
-// olderDrained is the value of NodeState.unready with which versions without NodeState.drained report a drain.
-const olderDrained = "this node is drained: see `gatesync drain`"

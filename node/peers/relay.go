@@ -77,7 +77,7 @@ func brief(s *pb.NodeState, age time.Duration) *pb.NodeState {
 		Leader: s.GetLeader(), NoQuorum: s.GetNoQuorum(), Stuck: s.GetStuck(), Check: s.GetCheck(), Unready: s.GetUnready(),
 		Shortfall: s.GetShortfall(), Visit: s.GetVisit(), Stopping: s.GetStopping(), Zone: s.GetZone(), Departing: s.GetDeparting(),
 		Raft: s.GetRaft(), Trees: s.GetTrees(), Targets: s.GetTargets(), AgeMs: uint64(max(0, age.Milliseconds())), Drained: s.GetDrained(),
-		Voters: s.GetVoters(), VotersIndex: s.GetVotersIndex(), ResyncOnly: s.GetResyncOnly(),
+		Voters: s.GetVoters(), VotersIndex: s.GetVotersIndex(), ResyncOnly: s.GetResyncOnly(), Unwritable: s.GetUnwritable(),
 	}
 }
 

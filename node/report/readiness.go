@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/ready"
 	"github.com/gatesync/gatesync/node/trees"
+	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer"
 )
 
@@ -109,7 +109,7 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 	hasFiles := f.Told || slices.ContainsFunc(answers, treeAnswer.hasFiles)
 	f.AloneInPair = hasFiles && r.servesInPair(limits.WithoutQuorum) && others != ready.LeaderElsewhere && r.partnersSilent(seen)
 	for _, stuck := range r.Loops.Stuck(now) {
-		if strings.HasPrefix(stuck.Name, TreePart) { // without the other loops the files still come
+		if stuck.Scope == pulse.Tree { // without the other loops the files still come
 			f.Stuck = append(f.Stuck, stuck.String())
 		}
 	}

@@ -23,7 +23,7 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 	issuer, _ := r.Identity.Issuer()
 	term, through, last := r.Log.Extent()
 	unready, shortfall := r.lastReadiness()
-	known := r.membership()
+	known, trouble := r.membership(), r.dataStatus().Trouble
 	return &pb.NodeState{
 		Voters: known.voters, VotersIndex: known.index,
 		LogTerm: term, LogApplied: through, LogLast: last, Trusts: r.Identity.Trusted(), Issuer: issuer,
@@ -36,7 +36,8 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 		Lacks:      r.Keeper.Lacking(),
 		Targets:    r.PushedTo(),
 		NoQuorum:   r.noMajority(),
-		Stuck:      r.standstills(),
+		Stuck:      r.standstills(trouble),
+		Unwritable: trouble != "",
 		Departing:  r.Departing(),
 		SilentMs:   r.Silences.Report(),
 		Unready:    unready,
@@ -49,9 +50,9 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 }
 
 // standstills lists the stuck background tasks, and the disks that accept no writes.
-func (r *Report) standstills() []string {
-	if why := r.dataStatus().Trouble; why != "" {
-		return append(r.Stuck(), pair.Unwritable+" ("+why+")")
+func (r *Report) standstills(dataTrouble string) []string {
+	if dataTrouble != "" {
+		return append(r.Stuck(), pair.Unwritable+" ("+dataTrouble+")")
 	}
 	return append(r.Stuck(), r.Trees.Failing()...)
 }

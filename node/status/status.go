@@ -119,19 +119,21 @@ type CAChange struct {
 
 // MemberStatus is one member as this node sees it.
 type MemberStatus struct {
-	ID       string     `json:"id"`
-	Name     string     `json:"name"`
-	Role     string     `json:"role"`
-	Address  string     `json:"address"`
-	Alive    bool       `json:"alive"`
-	Applied  uint64     `json:"applied"` // by all its trees, as it last reported
-	Version  string     `json:"version,omitempty"`
-	Format   uint32     `json:"format,omitempty"` // newest format of the log that it understands
-	LastSeen *time.Time `json:"last_seen,omitempty"`
-	Error    string     `json:"error,omitempty"` // why it cannot be reached
-	Proxy    string     `json:"proxy,omitempty"` // HTTP proxy through which the daemon reaches it
-	Votes    bool       `json:"votes"`           // a voter or a witness
-	Zone     string     `json:"zone,omitempty"`  // as it last reported
+	ID         string     `json:"id"`
+	Name       string     `json:"name"`
+	Role       string     `json:"role"`
+	Address    string     `json:"address"`
+	Alive      bool       `json:"alive"`
+	Applied    uint64     `json:"applied"` // by all its trees, as it last reported
+	Version    string     `json:"version,omitempty"`
+	Format     uint32     `json:"format,omitempty"` // newest format of the log that it understands
+	LastSeen   *time.Time `json:"last_seen,omitempty"`
+	Error      string     `json:"error,omitempty"`      // why it cannot be reached
+	Proxy      string     `json:"proxy,omitempty"`      // HTTP proxy through which the daemon reaches it
+	Votes      bool       `json:"votes"`                // a voter or a witness
+	Zone       string     `json:"zone,omitempty"`       // as it last reported
+	TimedOut   bool       `json:"timed_out,omitempty"`  // with Error: no answer came, whereas a stopped daemon refuses at once
+	Unwritable bool       `json:"unwritable,omitempty"` // its data disk is full or failing
 	// Witness is set if it has no tree, whether it votes or not.
 	Witness bool `json:"witness,omitempty"`
 	// Standby is set for an observer that takes part in Raft as soon as a seat is free.

@@ -57,12 +57,11 @@ func newTally() tally {
 // count returns what w adds to the tally now.
 func (w *work) count() count {
 	stuck := w.stuck() || w.proposal.delayed
-	kept := w.state == waiting && w.trouble.why == whyUnconfirmed
 	c := count{
 		activity: activityFollowing, since: w.unsettledSince, again: w.again, stuck: stuck,
 		due:     w.state == looking || w.state == lookDue && !stuck,
 		awaited: !stuck || w.proposal.failed, unsent: w.proposal.failed,
-		busy:    (stuck || w.trouble.rechecks > 0 || kept) && w.trouble.why != "",
+		busy:    (stuck || w.trouble.rechecks > 0 || w.trouble.awaitsLog) && w.trouble.why != "",
 		failing: w.trouble.failing != "", delayed: w.proposal.delayed,
 	}
 	switch {

@@ -89,7 +89,7 @@ func (l *Loop) keepUnknown(w *work, s sides) bool {
 	}
 	l.enter(w, waiting)
 	u.kept[w.path] = s.disk
-	w.trouble.why, w.trouble.awaitsPeer = whyUnconfirmed, u.phase.Alone
+	w.trouble.why, w.trouble.awaitsLog, w.trouble.awaitsPeer = whyUnconfirmed, true, u.phase.Alone
 	return true
 }
 

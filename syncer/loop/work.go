@@ -82,6 +82,7 @@ type trouble struct {
 	fails      int32  // failed steps in a row, whatever looks found in between
 	rechecks   int8   // looks that a command still waits for, although the path was busy before
 	noRoom     bool   // the last step failed for want of space, which is not the path's fault
+	awaitsLog  bool   // waiting: the log is not confirmed
 	awaitsPeer bool   // waiting: only another member can confirm the log (unconfirmed.go)
 	why        string // of the last try, for status
 	failing    string // why the last step or fetch failed

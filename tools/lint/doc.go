@@ -5,6 +5,7 @@
 //   - Each package has a doc.go, and no file is longer than 500 lines. Outside of package
 //     main, there are no init functions, and nothing ends the process (files.go).
 //   - The pure packages use no disk, network, clock or randomness (pure.go).
+//   - No decision compares or searches a text for people (sentences.go).
 //   - All tests that integration/promises.md names exist, and it names all tests of
 //     promises (guarantees.go).
 //   - The links of the documents lead somewhere (documents.go).

@@ -107,6 +107,7 @@ var level = map[string]int{
 	"internal/base/longlock":      0,
 	"internal/testbed/vhost":      1,
 	"internal/testbed/vcluster":   14,
+	"internal/oldernode":          2,
 	"internal/product":            2,
 	"internal/treelink":           2,
 	"internal/access":             1,

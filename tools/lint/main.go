@@ -70,8 +70,12 @@ func lint(dir string) (breaches []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	readings, err := sentenceBreaches(pkgs)
+	if err != nil {
+		return nil, err
+	}
 	documents, err := documentBreaches(dir)
-	return slices.Concat(breaches, files, impure, guarantees, unmapped, exposures, documents), err
+	return slices.Concat(breaches, files, impure, guarantees, unmapped, exposures, readings, documents), err
 }
 
 // list returns all packages below dir.

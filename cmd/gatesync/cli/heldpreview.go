@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/oldernode"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node"
@@ -21,7 +22,7 @@ import (
 
 // explainOldDaemon replaces the error with which an older version refuses a dry run.
 func explainOldDaemon(err error) error {
-	if strings.Contains(err.Error(), `unknown word "`+repair.Preview) {
+	if oldernode.LacksPreview(err) {
 		return errors.New("nothing was done, because the daemon's version has no --dry-run: `gatesync held` lists the held changes")
 	}
 	return err

@@ -115,7 +115,8 @@ func TestHealthNowOfABrokenGateway(t *testing.T) {
 	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
 	defer gateway.Close()
 	dir := installation(t, "nginx.conf", "http { server { listen "+gateway.Listener.Addr().String()+"; } }")
-	for first, stays := range map[string]bool{gateway.URL + "/": true, "gs probe http " + gateway.URL + "/": true, gateway.URL + "/gone": false} {
+	url := gateway.URL + "/"
+	for first, stays := range map[string]bool{url: true, "gs probe http " + url: true, url + "gone": false} {
 		hooks := config.Hooks{Check: "nginx -t -c {dir}/nginx.conf", Health: first, PIDFile: dir + "/pid"}
 		if got := HealthNow(t.Context(), config.Tree{Path: dir, Hooks: hooks}, Options{}); (got == first) != stays {
 			t.Errorf("%q became %q", first, got)

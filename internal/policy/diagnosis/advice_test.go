@@ -14,17 +14,17 @@ func TestAdviceFitsTheState(t *testing.T) {
 		seen := testTime().Add(-d)
 		return gw2(func(m *status.MemberStatus) { m.Alive, m.LastSeen = false, &seen })
 	}
-	failing := func(why string) change {
-		return all(pair, following(""), down(1), gw2(func(m *status.MemberStatus) { m.Error = why }))
+	failing := func(timedOut bool) change {
+		return all(pair, following(""), down(1), gw2(func(m *status.MemberStatus) { m.TimedOut = timedOut }))
 	}
-	full := gw2(func(m *status.MemberStatus) { m.Stuck = []string{"the data directory cannot be written"} })
+	full := gw2(func(m *status.MemberStatus) { m.Unwritable = true })
 	for name, c := range map[string]struct {
 		change    change
 		want, not string
 	}{
 		"frozen":              {silentFor(10 * time.Second), "open port", "gatesync remove"},
-		"cut off":             {failing("no answer in time"), "cut off", "systemctl start"},
-		"stopped":             {failing("connection refused"), "systemctl start", "cut off"},
+		"cut off":             {failing(true), "cut off", "systemctl start"},
+		"stopped":             {failing(false), "systemctl start", "cut off"},
 		"full voter":          {all(pair, following(""), full), "disk can be written", "election"},
 		"long dead":           {silentFor(time.Hour), "gatesync remove", "may differ"},
 		"healthy pair":        {pair, "gatesync token", "may differ"},

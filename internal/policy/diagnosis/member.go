@@ -106,6 +106,7 @@ func (d *diagnoser) missingContent(m status.MemberStatus) {
 
 func (d *diagnoser) down(m status.MemberStatus) Down {
 	down := Down{Name: m.Name, Address: m.Address, Why: m.Error, Quorum: d.status.Quorum, Successor: Successor(d.status, m)}
+	down.TimedOut = m.TimedOut
 	down.Briefly = BrieflySilent(m, d.now)
 	down.Seen = "It has not been seen since this daemon started."
 	if m.LastSeen != nil {
@@ -140,6 +141,7 @@ type Down struct {
 	Name, Address string
 	Seen          string // a sentence that says when it last answered; may be empty
 	Why           string // the error of the last attempt
+	TimedOut      bool   // that attempt got no answer
 	Successor     string // the member that answers at its address
 	Quorum        bool   // without one, no member can be removed
 	Briefly       bool   // see BrieflySilent
@@ -161,7 +163,7 @@ func (m Down) Finding() Finding {
 		Command: StartDaemon, On: m.Name, Advice: "If its daemon runs, open port " + port(m.Address) + " there.",
 	}
 	hint := withoutService
-	if timedOut(m.Why) {
+	if m.TimedOut {
 		f.Command, hint = RunDoctor, silentCauses
 	}
 	switch {
@@ -175,14 +177,6 @@ func (m Down) Finding() Finding {
 }
 
 const silentCauses = "The machine may be off, frozen or cut off."
-
-// timedOut reports whether the error of a call says that no answer came. The port of a stopped daemon
-// refuses at once. Only the text of the error is in a status.
-func timedOut(why string) bool {
-	return slices.ContainsFunc([]string{"no answer in time", "deadline exceeded", "it hangs"}, func(s string) bool {
-		return strings.Contains(why, s)
-	})
-}
 
 // OneWay describes a member that reaches this node and cannot be reached from it.
 func OneWay(name, address, why string) Finding {

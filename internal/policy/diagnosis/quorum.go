@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -34,10 +33,10 @@ type Voters struct {
 	unwritable []string // the voters that answer and cannot write their data directory
 }
 
-// AddDown counts a voter that does not answer. why is the error of the last call.
-func (v *Voters) AddDown(name, why string) {
+// AddDown counts a voter that does not answer.
+func (v *Voters) AddDown(name string, timedOut bool) {
 	v.Down = append(v.Down, name)
-	if timedOut(why) {
+	if timedOut {
 		v.silent++
 	}
 }
@@ -52,9 +51,9 @@ func VotersOf(s status.Status) Voters {
 			v.Total++
 		}
 		if m.Votes && !m.Alive {
-			v.AddDown(m.Name, m.Error)
+			v.AddDown(m.Name, m.TimedOut)
 		}
-		if m.Votes && m.Alive && slices.ContainsFunc(m.Stuck, func(s string) bool { return strings.HasPrefix(s, pair.Unwritable) }) {
+		if m.Votes && m.Alive && m.Unwritable {
 			v.unwritable = append(v.unwritable, m.Name)
 		}
 		if !m.Alive || m.ID == s.Node.ID {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"google.golang.org/grpc/metadata"
 
@@ -30,13 +29,8 @@ func Partners(members []cluster.Member, self cluster.NodeID) []cluster.Member {
 }
 
 // Unwritable begins the entry of NodeState.Stuck by which a node reports a full or failing data disk.
-// Other versions send the same text.
+// Older versions read this text, so it must not change.
 const Unwritable = "the data directory cannot be written"
-
-// VoterFull reports whether the other member of a pair votes and reports such a disk.
-func VoterFull(other cluster.Member, stuck []string) bool {
-	return other.Role == cluster.Voter && slices.ContainsFunc(stuck, func(s string) bool { return strings.HasPrefix(s, Unwritable) })
-}
 
 // WithKey returns a context whose calls carry the key with which this machine's port answers.
 func WithKey(ctx context.Context, key string) context.Context {

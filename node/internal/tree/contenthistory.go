@@ -42,7 +42,7 @@ func (f *contentHistory) add(commits []manifest.Commit, now manifest.Revision) {
 					delete(f.upgraded, f.key(ch.Path, e))
 				}
 			}
-			if c.Message == product.UpgradeMessage {
+			if product.IsUpgrade(c.Message) {
 				f.upgraded[f.key(ch.Path, ch.Old.Entry)], f.upgraded[f.key(ch.Path, ch.New)] = true, true
 			} else {
 				f.edited[f.key(ch.Path, manifest.Entry{})] = c.Revision

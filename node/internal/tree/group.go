@@ -64,8 +64,8 @@ type Node struct {
 	Peer func(cluster.NodeID) (states []*pb.TreeState, alive bool)
 	// LostLock is loop.Config.LostLock.
 	LostLock func(tree string, p manifest.Path, committed manifest.Node) string
-	// Stuck returns what another member has reported as stuck.
-	Stuck func(cluster.NodeID) []string
+	// Unwritable reports whether another member has reported a full or failing data disk.
+	Unwritable func(cluster.NodeID) bool
 	// Newest returns the settings with the newest rules of the cluster, and those rules. Configure may not have
 	// got them yet. It may be nil.
 	Newest func() (config.Config, *pb.ClusterRules)

@@ -101,7 +101,7 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 			return isPair && (released.Stays() == "" || p.awaitsAuthor(released))
 		}
 		settings.VoterFull = func() bool {
-			isFull := func(m cluster.Member) bool { return pair.VoterFull(m, n.Stuck(m.ID)) }
+			isFull := func(m cluster.Member) bool { return m.Role == cluster.Voter && n.Unwritable(m.ID) }
 			return slices.ContainsFunc(pair.Partners(n.Log.Members(), n.File.Node), isFull) && released.Stays() == ""
 		}
 	}

@@ -241,6 +241,7 @@ type NodeState struct {
 	Voters        []string               `protobuf:"bytes,720,rep,name=voters,proto3" json:"voters,omitempty"`                                                                                                // their sorted ids, as it knows them
 	VotersIndex   uint64                 `protobuf:"varint,721,opt,name=voters_index,json=votersIndex,proto3" json:"voters_index,omitempty"`                                                                  // the index of the log at which it knows them
 	Stuck         []string               `protobuf:"bytes,91,rep,name=stuck,proto3" json:"stuck,omitempty"`                                                                                                   // loops of the daemon that stand still, for people
+	Unwritable    bool                   `protobuf:"varint,92,opt,name=unwritable,proto3" json:"unwritable,omitempty"`                                                                                        // its data disk is full or failing; older versions say that only in stuck
 	Upstream      string                 `protobuf:"bytes,100,opt,name=upstream,proto3" json:"upstream,omitempty"`                                                                                            // the parent of an observer
 	Work          []*LongWork            `protobuf:"bytes,101,rep,name=work,proto3" json:"work,omitempty"`                                                                                                    // for people
 	Unready       string                 `protobuf:"bytes,150,opt,name=unready,proto3" json:"unready,omitempty"`                                                                                              // the first reason why its /readyz answers 503, for people; empty if it is ready
@@ -486,6 +487,13 @@ func (x *NodeState) GetStuck() []string {
 		return x.Stuck
 	}
 	return nil
+}
+
+func (x *NodeState) GetUnwritable() bool {
+	if x != nil {
+		return x.Unwritable
+	}
+	return false
 }
 
 func (x *NodeState) GetUpstream() string {
@@ -3691,7 +3699,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rHelloResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
-	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xe0\t\n" +
+	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\x80\n" +
+	"\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -3726,7 +3735,10 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\tno_quorum\x18Z \x01(\bR\bnoQuorum\x12\x17\n" +
 	"\x06voters\x18\xd0\x05 \x03(\tR\x06voters\x12\"\n" +
 	"\fvoters_index\x18\xd1\x05 \x01(\x04R\vvotersIndex\x12\x14\n" +
-	"\x05stuck\x18[ \x03(\tR\x05stuck\x12\x1a\n" +
+	"\x05stuck\x18[ \x03(\tR\x05stuck\x12\x1e\n" +
+	"\n" +
+	"unwritable\x18\\ \x01(\bR\n" +
+	"unwritable\x12\x1a\n" +
 	"\bupstream\x18d \x01(\tR\bupstream\x12)\n" +
 	"\x04work\x18e \x03(\v2\x15.gatesync.v1.LongWorkR\x04work\x12\x19\n" +
 	"\aunready\x18\x96\x01 \x01(\tR\aunready\x12\x19\n" +

@@ -89,8 +89,8 @@ func (r *report) remarks(sum target.Summary, src *source, name func(manifest.Pat
 	}
 	kept := 0
 	for _, l := range sum.Lines {
-		switch {
-		case l.Why == whySkipped:
+		switch _, isSkipped := slices.BinarySearch(skipped, name(l.Path)); {
+		case isSkipped && l.What == target.WhatFailed:
 		case l.What == target.WhatKept:
 			kept++
 		case l.What == target.WhatVanished, l.What == target.WhatFailed && src.vanished(l.Path):

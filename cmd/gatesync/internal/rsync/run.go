@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/oldernode"
 )
 
 // Environment is what a command needs from its process.
@@ -94,7 +95,7 @@ func (c *Command) runRemote(ctx context.Context, env Environment, r *report) (er
 func (c *Command) mayAcceptPush(err error) bool {
 	const notFound, sshFailed = 127, 255
 	exit, ok := errors.AsType[*target.SSHExitError](err)
-	return ok && (strings.Contains(exit.Error(), "unknown flag: --copy") ||
+	return ok && (oldernode.LacksCopy(exit) ||
 		exit.Code > 0 && exit.Code != notFound && exit.Code != sshFailed && c.beyondPush(c.host.Path) == "")
 }
 

@@ -1,0 +1,35 @@
+package oldernode
+
+import (
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/policy/pair"
+	"github.com/gatesync/gatesync/internal/policy/repair"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// NodeState fills the fields that an older member does not send.
+func NodeState(s *pb.NodeState) {
+	s.Drained = s.GetDrained() || s.GetUnready() == "this node is drained: see `gatesync drain`"
+	for _, stuck := range s.GetStuck() {
+		s.Unwritable = s.GetUnwritable() || strings.HasPrefix(stuck, pair.Unwritable)
+	}
+	for _, t := range s.GetTrees() {
+		TreeState(t)
+	}
+}
+
+// TreeState fills HeldHalves. An older member describes an untried edit like a refused one, so HeldUntried stays 0.
+func TreeState(t *pb.TreeState) {
+	if t.GetHeldHalves() == 0 && strings.Contains(t.GetHeldWhat(), "("+repair.AwaitsPair+")") {
+		t.HeldHalves = 1
+	}
+}
+
+// LacksPreview reports whether a daemon has refused a dry run because it does not know any.
+func LacksPreview(err error) bool {
+	return strings.Contains(err.Error(), `unknown word "`+repair.Preview)
+}
+
+// LacksCopy reports whether a receiver has failed because it knows only pushes.
+func LacksCopy(err error) bool { return strings.Contains(err.Error(), "unknown flag: --copy") }

@@ -1,0 +1,18 @@
+package oldernode
+
+import (
+	"testing"
+
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func TestNodeState(t *testing.T) {
+	half, refused := &pb.TreeState{HeldWhat: `"a.crt" (waits for the other file of its pair)`}, &pb.TreeState{HeldWhat: `"a.crt" (check)`}
+	full := &pb.NodeState{Stuck: []string{"the data directory cannot be written (no space)"}, Trees: []*pb.TreeState{half, refused}}
+	slow := &pb.NodeState{Stuck: []string{"log has been stuck for 3m"}}
+	NodeState(full)
+	NodeState(slow)
+	if !full.GetUnwritable() || slow.GetUnwritable() || half.GetHeldHalves() != 1 || refused.GetHeldHalves() != 0 {
+		t.Errorf("got %v and %v", full, slow)
+	}
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// sentenceReaders lists the files that may compare or search a sentence.
+var sentenceReaders = []string{
+	"internal/oldernode/sentences.go",
+	// The codecs of texts in released formats: notes, saved copies, revisions and the lines of a push.
+	"internal/policy/repair/reason.go", "internal/policy/repair/copies.go", "internal/product/versions.go", "fallback/target/vanished.go",
+	// These only choose the words of another text.
+	"cmd/gatesync/cli/advice.go", "cmd/gatesync/cli/configset.go", "cmd/gatesync/cli/othernodes.go",
+	"internal/browse/keys.go", "internal/policy/diagnosis/breakage.go", "transport/errors.go",
+	// These read the words of other programs and libraries, which offer no type.
+	"cmd/gatesync/cli/exit.go", "config/file.go", "doctor/probe/limits.go", "raftstore/hclog.go", "transport/status.go",
+	"internal/command/setup/checkrun.go", "internal/command/setup/nginx.go", "node/deduphandler.go",
+	"internal/hook/workers/process.go", "internal/hook/workers/watch.go", "internal/command/setup/wso2.go",
+}
+
+var (
+	unshipped = regexp.MustCompile(`^(integration|testkit|internal/testbed)/`)
+	word      = regexp.MustCompile(`[a-z]{2}\S*`)
+	searches  = regexp.MustCompile(`^(strings|slices)\.(Contains|(Has|Cut)(Prefix|Suffix)|Index|LastIndex|EqualFold)$`)
+	// forPeople matches the variables, fields and methods that hold a sentence.
+	forPeople = regexp.MustCompile(`((^|\.)why|\.(Get)?(Why|HeldWhat|Stays|Waits|Title|Detail|Advice|Message|Error))(\(\))?$`)
+)
+
+// sentenceBreaches reports shipped code that decides by a text for people. It reads only the syntax, so it
+// misses a sentence that has passed through a variable with another name.
+func sentenceBreaches(pkgs []pkg) (breaches []string, err error) {
+	positions, files, constants := token.NewFileSet(), map[string]*ast.File{}, sentences{}
+	for _, p := range pkgs {
+		for _, name := range p.GoFiles {
+			file, err := parser.ParseFile(positions, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
+			if err != nil {
+				return nil, err
+			}
+			constants.collect(file)
+			files[strings.TrimPrefix(p.ImportPath, module+"/")+"/"+name] = file
+		}
+	}
+	for name, file := range files {
+		if unshipped.MatchString(name) || slices.Contains(sentenceReaders, name) {
+			continue
+		}
+		for node := range ast.Preorder(file) {
+			if constants.readBy(file.Name.Name, node) {
+				line := positions.Position(node.Pos()).Line
+				breaches = append(breaches, fmt.Sprintf("%s:%d: decides by a sentence: pass a typed value beside it", name, line))
+			}
+		}
+	}
+	slices.Sort(breaches)
+	return breaches, nil
+}
+
+// maxLabelWords is the length up to which a text that is compared as a whole counts as the name of a state.
+const maxLabelWords = 4
+
+// sentences counts the words of the untyped constants and variables, by package.Name.
+type sentences map[string]int
+
+func (s sentences) collect(file *ast.File) {
+	for node := range ast.Preorder(file) {
+		if spec, ok := node.(*ast.ValueSpec); ok && spec.Type == nil {
+			for i, value := range spec.Values {
+				s[file.Name.Name+"."+spec.Names[i].Name] = s.words(file.Name.Name, value)
+			}
+		}
+	}
+}
+
+// words counts the fixed words in an expression of a package.
+func (s sentences) words(pkg string, expr ast.Expr) int {
+	switch e := expr.(type) {
+	case *ast.BasicLit:
+		return len(word.FindAllString(e.Value, -1))
+	case *ast.BinaryExpr:
+		if e.Op == token.ADD {
+			return max(s.words(pkg, e.X), s.words(pkg, e.Y))
+		}
+	case *ast.Ident:
+		return s[pkg+"."+e.Name]
+	}
+	return s[types.ExprString(expr)]
+}
+
+// readBy reports whether a node compares or searches a sentence.
+func (s sentences) readBy(pkg string, node ast.Node) bool {
+	isText := func(e ast.Expr) bool { return forPeople.MatchString(types.ExprString(e)) }
+	isLong := func(e ast.Expr) bool { return s.words(pkg, e) > maxLabelWords }
+	switch n := node.(type) {
+	case *ast.BinaryExpr:
+		return (n.Op == token.EQL || n.Op == token.NEQ) && (isLong(n.Y) || isText(n.X) && s.words(pkg, n.Y) > 0)
+	case *ast.CaseClause:
+		return slices.ContainsFunc(n.List, isLong)
+	case *ast.CallExpr:
+		return searches.MatchString(types.ExprString(n.Fun)) &&
+			len(n.Args) == 2 && (s.words(pkg, n.Args[1]) > 1 || slices.ContainsFunc(n.Args, isText))
+	}
+	return false
+}

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestSentenceBreaches(t *testing.T) {
+	const breach = "decides by a sentence"
+	for code, want := range map[string]string{
+		`_ = strings.Contains(s, "waits for")`: breach,
+		`_ = strings.HasPrefix(s, p.Full+":")`: breach,
+		`_ = strings.Contains(err.Error(), s)`: breach,
+		`_ = n.Why == "busy"`:                  breach,
+		`_ = s != Full`:                        breach,
+		`switch s { case Full: }`:              breach,
+		`_ = n.Why != ""`:                      "",
+		`_ = state == "taking back"`:           "",
+		`_ = strings.HasSuffix(s, ".tar.gz")`:  "",
+		`print(Full)`:                          "",
+	} {
+		t.Run(code, func(t *testing.T) {
+			dir, src := t.TempDir(), "package p\nconst Full = `the disk cannot be written`\nfunc f() {"+code+"}"
+			if err := os.WriteFile(filepath.Join(dir, "sentences.go"), []byte(src), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			for name, want := range map[string]string{"node": want, "internal/oldernode": ""} {
+				got, err := sentenceBreaches([]pkg{{ImportPath: module + "/" + name, Dir: dir, GoFiles: []string{"sentences.go"}}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				expect(t, got, want)
+			}
+		})
+	}
+}
