@@ -27,6 +27,7 @@ func clusterVerbs() map[string]verb {
 		"firewall": {"FROM [TO]", link(vhost.Link{Firewall: true}, false)},
 		"delay":    {"DURATION NODES [NODES]", (*session).delay},
 		"throttle": {"BYTES FROM [TO]", (*session).throttle},
+		"busy":     {"SECONDS", (*session).busy},
 		"heal":     {"", func(s *session, _ []string) error { s.heal(); return nil }},
 		"await":    {"", func(s *session, _ []string) error { s.awaitUsers(); return nil }},
 		"settle":   {"", (*session).settle},

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	episodes  = 3 // the cluster settles after each
-	maxFaults = 3 // of one episode
-	resync    = "gatesync resync --timeout 1m"
+	episodes    = 3  // the cluster settles after each
+	maxFaults   = 3  // of one episode
+	busySeconds = 15 // longer than a failed trial takes
+	resync      = "gatesync resync --timeout 1m"
 )
 
 // generator writes the script of a seed.
@@ -50,8 +51,8 @@ func generate(seed uint64) string {
 		g.join(string(shape.extra), shape.extra)
 	}
 	g.say("cluster %s %d %s", g.kind, shape.gateways, shape.extra)
-	for range episodes {
-		g.episode()
+	for i := range uint64(episodes) {
+		g.episode(i == seed%episodes)
 	}
 	if g.kind == vcluster.WSO2 && g.IntN(3) == 0 {
 		g.upgrade()
@@ -65,11 +66,14 @@ func (g *generator) join(name string, role vcluster.Role) {
 	}
 }
 
-func (g *generator) episode() {
+func (g *generator) episode(busy bool) {
 	g.mayLose = true
 	for _, n := range g.nodes {
 		g.say("%s: snapshot %d", n, g.snapshots[n])
 		g.snapshots[n]++
+	}
+	if busy {
+		g.say("busy %d", busySeconds)
 	}
 	g.work()
 	if g.IntN(12) == 0 {

@@ -14,6 +14,7 @@ type write struct {
 	node                *vcluster.Node // nil for a version on which all nodes have agreed
 	file, text, content string
 	at                  time.Time
+	byProgram           bool
 	published           bool
 	beforeJoin          bool      // its machine was new, and has not been ready
 	replaced            *write    // what an edit has found on its disk, or nil

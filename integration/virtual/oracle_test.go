@@ -67,7 +67,6 @@ const (
 	itIsBad      fact = "it is bad"
 	itIsEdit     fact = "it is an edit"
 	itConflicts  fact = "it conflicts"
-	onlyOnAuthor fact = "only its author has it"
 	itIsReplaced fact = "its own tree has other content"
 	itIsGone     fact = "its own tree lacks it"
 )
@@ -213,9 +212,9 @@ func (o *oracle) factsOf(w *write) (facts []fact) {
 }
 
 // giveUp reports a violation after which the script cannot go on.
-func (o *oracle) giveUp(r rule, err error, facts ...fact) {
+func (o *oracle) giveUp(r rule, err error) {
 	defer o.lock()()
-	o.report(r, err.Error(), facts...)
+	o.report(r, err.Error())
 	o.stopped = true
 }
 

@@ -124,7 +124,9 @@ func (o *oracle) edited(w *write, replaced string) {
 	m := o.of(w.node)
 	stillHeld := w.replaced != nil && w.replaced.beforeJoin && !w.replaced.spread && w.replaced.acknowledged.IsZero()
 	w.beforeJoin, w.excused = m.joins || stillHeld, o.excusesRemoval(w)
-	m.edits = append(slices.DeleteFunc(m.edits, func(e *write) bool { return e.file == w.file }), w)
+	if !w.byProgram {
+		m.edits = append(slices.DeleteFunc(m.edits, func(e *write) bool { return e.file == w.file }), w)
+	}
 }
 
 func (o *oracle) published(w *write) {

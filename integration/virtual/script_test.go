@@ -107,9 +107,10 @@ type play struct {
 // session is one run of a line on one node.
 type session struct {
 	*play
-	node    *vcluster.Node // nil for a line about the cluster
-	written bool
-	output  string // of the last command
+	node      *vcluster.Node // nil for a line about the cluster
+	written   bool
+	isProgram bool   // no user waits for its writes
+	output    string // of the last command
 }
 
 // outcome is how a script has ended.

@@ -12,7 +12,6 @@ import (
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
 )
 
-// The known failures show that the other rules can be broken.
 func TestOracleNoticesSabotage(t *testing.T) {
 	t.Parallel()
 	vcluster.Run(t, func(t *testing.T, c *vcluster.Cluster) {
@@ -32,11 +31,22 @@ func TestOracleNoticesSabotage(t *testing.T) {
 		o.holdLock(n)()
 		o.holdLock(n)
 		o.holdLock(n)
+		unwritten := func(file string) *write {
+			w := &write{node: n, file: file, text: "one", content: "one"}
+			o.edited(w, "")
+			return w
+		}
+		o.acknowledge([]*write{unwritten("files/b")}, time.Now(), c.Gateways())
+		unwritten("files/c")
+		o.settled()
+		if err := n.Write("files/d", vcluster.Harmful); err != nil || s.converges() {
+			t.Errorf("the cluster settles with a bad file (%v)", err)
+		}
 		var broken []rule
 		for _, v := range o.violations {
 			broken = append(broken, v.rule)
 		}
-		if want := []rule{ruleKept, ruleOneHolder}; !slices.Equal(broken, want) {
+		if want := []rule{ruleKept, ruleOneHolder, ruleRuns, ruleInnocent, ruleBad}; !slices.Equal(broken, want) {
 			t.Errorf("the oracle reports %q, want %q", broken, want)
 		}
 	})

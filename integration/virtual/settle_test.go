@@ -66,12 +66,9 @@ func (p *play) converges() bool {
 	for _, n := range p.Nodes() {
 		n.Run("status") // for the timeline
 	}
-	switch broken := p.withBadChange(); {
-	case len(broken) == 0:
+	if len(p.withBadChange()) == 0 {
 		p.oracle.giveUp(ruleSettles, err)
-	case p.oracle.areAuthors(broken):
-		p.oracle.giveUp(ruleBad, err, onlyOnAuthor)
-	default:
+	} else {
 		p.oracle.giveUp(ruleBad, err)
 	}
 	return false
@@ -87,17 +84,6 @@ func (p *play) withBadChange() map[*vcluster.Node]string {
 		}
 	}
 	return found
-}
-
-// areAuthors reports whether each node has written its file itself.
-func (o *oracle) areAuthors(files map[*vcluster.Node]string) bool {
-	defer o.lock()()
-	for n, file := range files {
-		if w := o.ledger.find(file, n.Files()[file]); w == nil || w.node != n {
-			return false
-		}
-	}
-	return true
 }
 
 // difference returns an error unless all nodes are ready, and all trees and gateways have the same files.

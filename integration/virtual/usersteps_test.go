@@ -42,7 +42,7 @@ func (s *session) edit(pattern, text string) error {
 		if err != nil {
 			return err
 		}
-		s.oracle.edited(&write{node: s.node, file: file, text: text, content: content}, string(replaced))
+		s.oracle.edited(&write{node: s.node, file: file, text: text, content: content, byProgram: s.isProgram}, string(replaced))
 	}
 	return nil
 }

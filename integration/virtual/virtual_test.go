@@ -77,12 +77,7 @@ func TestSeeds(t *testing.T) {
 			t.Parallel()
 			o := runAndKeep(t, generate(seed))
 			for _, v := range o.violations {
-				if name := knownAs(v); name != "" {
-					o.counts["known failure: "+name] = 1
-					t.Logf("known as %s: %s", name, v)
-				} else {
-					t.Errorf("%s\nagain: make soak-virtual FROM=%d SEEDS=1", v, seed)
-				}
+				t.Errorf("%s\nagain: make soak-virtual FROM=%d SEEDS=1", v, seed)
 			}
 			mu.Lock()
 			defer mu.Unlock()

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -83,4 +85,19 @@ func (s *session) churn(args []string) error {
 		time.Sleep(time.Second)
 	}
 	return err
+}
+
+// busy lets a program on each gateway write its own file every second, beside the users. Every other one uses the second tree.
+func (s *session) busy(args []string) error {
+	for i, n := range s.Gateways() {
+		file := artifact(s.Kind(), "busy-"+n.Name)
+		if dir := map[vcluster.Kind]string{vcluster.Nginx: "certs/", vcluster.WSO2: "tenants/1/"}[s.Kind()]; i%2 == 1 && dir != "" {
+			file = dir + path.Base(file)
+		}
+		s.users.Go(func() {
+			program := &session{play: s.play, node: n, written: true, isProgram: true}
+			program.run(line{node: n.Name, background: true, steps: [][]string{{"churn", file, args[0]}}})
+		})
+	}
+	return nil
 }
