@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -90,7 +91,7 @@ func (p *Planner) orderLimit(t, other *Tree, upTo manifest.Revision) manifest.Re
 }
 
 func (p *Planner) isOwnEdit(c manifest.Commit) bool {
-	return c.ID.Node == p.Self && (c.Origin.Kind != manifest.FromAPI || c.Retry.Kept)
+	return c.ID.Node == p.Self && fate.InPlace(c)
 }
 
 // awaitedUpTo returns the newest revision of another tree for which a tree may wait. A node that tries a

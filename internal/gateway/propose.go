@@ -11,6 +11,7 @@ import (
 
 // Offer is a batch of local edits that has passed the check.
 type Offer struct {
+	Changes []manifest.Change
 	// First and Last are the times of its first and its last write, or zero if they are not known.
 	First, Last time.Time
 	// Marks has a mark for each other tree (loop.Loop.Mark). Work from before it may be an earlier edit.
@@ -50,9 +51,16 @@ func (t *Tree) Withdraw(o *Offer) {
 
 func (p *Planner) heldBeside(t *Tree) (paths int) {
 	for _, o := range p.others(t) {
-		paths += o.Disk.HeldPaths
+		if paths += o.Disk.HeldPaths; p.Strands(o) {
+			paths++
+		}
 	}
 	return paths
+}
+
+// Strands reports whether the edits of a tree wait for an operator, although no guard holds them.
+func (p *Planner) Strands(t *Tree) bool {
+	return (!t.moves() || p.rolloutWait(t).Stuck) && (t.Disk.Changing || t.Disk.HeldPaths > 0)
 }
 
 // Admit says why an offer is not proposed now. If giveUp is true, the tree has to check and offer its edits anew.
@@ -72,7 +80,11 @@ func (p *Planner) Admit(t *Tree, o *Offer) (w Wait, giveUp bool) {
 			return Wait{Cause: ByRollout, Why: "a rollout has just reached this node"}, true
 		}
 	}
-	return w, false
+	outdated := func(c manifest.Change) bool { // the tree cannot place a path while it offers it
+		n, _ := t.Given.Manifest.Get(c.Path)
+		return n.Revision != c.Expect
+	}
+	return w, w.Lasts() && t.Given.Revision > t.Disk.Revision && slices.ContainsFunc(o.Changes, outdated)
 }
 
 func isTakeBack(c manifest.Commit) bool { return c.TakesBack != 0 }

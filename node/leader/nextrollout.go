@@ -161,6 +161,9 @@ func failure(r manifest.Rollout, why string) RolloutStep {
 // that added more may be the first import of the files.
 var mostDeleted = manifest.DeleteLimit{Percent: 50}
 
+// fewFiles are no import, but the second certificate of a small tree. A paused trial would stop the edits of all nodes.
+const fewFiles = 10
+
 // Spare pauses a rollout that would be taken back if that deletes too much of the tree. was has the
 // files from before it.
 func (s RolloutStep) Spare(v manifest.View, was *manifest.Manifest) RolloutStep {
@@ -177,7 +180,8 @@ func (s RolloutStep) Spare(v manifest.View, was *manifest.Manifest) RolloutStep 
 		}
 		return true
 	})
-	if manifest.MassDeletion(mostDeleted, d) {
+	few := v.Rollout != nil && v.Rollout.Rules.AuthorFirst && d.Pending <= fewFiles
+	if !few && manifest.MassDeletion(mostDeleted, d) {
 		why := fmt.Sprintf("%s; to take it back would delete %d of %d files", s.Why, d.Pending, d.Present)
 		return RolloutStep{Action: machine.RolloutPause, Why: why}
 	}

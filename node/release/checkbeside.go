@@ -67,7 +67,7 @@ func (g *Gate) runBeside(
 	})
 }
 
-// needsHeld reports whether a change of the main tree passes only thanks to files that a guard holds in this one.
+// needsHeld reports whether a change of the main tree passes only thanks to files of this one that stay on this node.
 func (g *Gate) needsHeld(ctx context.Context, main *Gate, from, to *manifest.Manifest) (Outcome, bool) {
 	if g == main || g.holder == nil || main.judge.own != nil {
 		return Outcome{}, false
@@ -83,7 +83,10 @@ func (g *Gate) needsHeld(ctx context.Context, main *Gate, from, to *manifest.Man
 		}
 	}
 	view, known := g.View(g.cfg.Tree)
-	if err != nil || len(staying) == 0 || !known {
+	g.mu.Lock()
+	strands := g.planner().Strands(&g.facts)
+	g.mu.Unlock()
+	if err != nil || len(staying) == 0 && !strands || !known {
 		return Outcome{}, false
 	}
 	o, err := g.runBeside(ctx, view.Manifest, coming, main, to, nil)

@@ -84,7 +84,7 @@ func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Resu
 }
 
 func (g *Gate) offer(ctx context.Context, edits []manifest.Change) *gateway.Offer {
-	offer := &gateway.Offer{Marks: map[*gateway.Tree]uint32{}, Challenge: gateway.OnlyChallenges(edits)}
+	offer := &gateway.Offer{Changes: edits, Marks: map[*gateway.Tree]uint32{}, Challenge: gateway.OnlyChallenges(edits)}
 	for _, o := range g.driver.open() {
 		if o != g {
 			offer.Marks[&o.facts], _ = o.disk.Mark(ctx) // a tree that closes has no earlier edit

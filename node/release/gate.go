@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/platform"
+	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -147,7 +148,7 @@ func (g *Gate) Checks() bool { return g.judge != nil || g.triesEdits() }
 // Examines reports whether Check has to judge some edits although Checks is false.
 func (g *Gate) Examines(edits []manifest.Change) bool {
 	return len(g.driver.open()) > 1 ||
-		slices.ContainsFunc(edits, func(c manifest.Change) bool { return isPEMName(c.Path) }) && g.holdsPairs()
+		slices.ContainsFunc(edits, func(c manifest.Change) bool { return fate.MayBeKeyOrCertificate(c.Path) }) && g.holdsPairs()
 }
 
 // View returns the newest released view.

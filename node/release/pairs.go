@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -31,7 +32,7 @@ func (x *pemIndex) update(m *manifest.Manifest, content func(manifest.Digest) (i
 	}
 	if m != nil && m != x.of {
 		manifest.Diff(x.of, m, func(p manifest.Path, _, _ manifest.Node) {
-			if isPEMName(p) {
+			if fate.MayBeKeyOrCertificate(p) {
 				x.paths[p], x.stale = manifest.Digest{}, true
 			}
 		})
@@ -59,10 +60,6 @@ func (x *pemIndex) update(m *manifest.Manifest, content func(manifest.Digest) (i
 		}
 	}
 	return x.halves
-}
-
-func isPEMName(p manifest.Path) bool {
-	return slices.Contains([]string{".pem", ".key", ".crt", ".cer", ".cert"}, path.Ext(string(p)))
 }
 
 func linkedEntry(m *manifest.Manifest, p manifest.Path) manifest.Entry {
@@ -111,7 +108,7 @@ func (g *Gate) holdsHalf(now time.Time, changes, refused []manifest.Change) (wit
 	if len(committed) >= 2 {
 		edits := slices.Concat(refused, changes)
 		edited = g.halves(&g.pairs.edited, changed(view.Manifest, edits))
-		_, last := g.writtenIn(slices.DeleteFunc(edits, func(c manifest.Change) bool { return !isPEMName(c.Path) }))
+		_, last := g.writtenIn(slices.DeleteFunc(edits, func(c manifest.Change) bool { return !fate.MayBeKeyOrCertificate(c.Path) }))
 		if !last.IsZero() && last.Before(g.pairs.opened) { // the wait has begun before this process
 			begun = last
 		}

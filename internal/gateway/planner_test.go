@@ -1,0 +1,117 @@
+package gateway
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// twoTrees returns a planner whose disks have revision 0 of a log with these commits.
+func twoTrees(site, certs []manifest.Commit) (p *Planner, main, shared *Tree) {
+	tree := func(name, sharedWith string, commits []manifest.Commit) *Tree {
+		return &Tree{
+			Name: name, SharedWith: sharedWith, HasCheck: sharedWith == "", Tracker: New(Hooks{Apply: "reload"}, Record{}),
+			Log: manifest.View{Revision: 9}, Disk: loop.Outlook{Placement: loop.Placement{Known: true, Checksum: 1}},
+			Since: func(manifest.Revision) ([]manifest.Commit, bool) { return commits, true },
+		}
+	}
+	main, shared = tree("site", "", site), tree("certs", "site", certs)
+	return &Planner{Self: "me", Trees: []*Tree{main, shared}}, main, shared
+}
+
+func by(node string, revisions ...manifest.Revision) (all []manifest.Commit) {
+	for _, rev := range revisions {
+		all = append(all, manifest.Commit{Revision: rev, ID: manifest.ChangesetID{Node: node}, Origin: manifest.Origin{Kind: manifest.FromTree}})
+	}
+	return all
+}
+
+func triedBy(node string, rev manifest.Revision, state manifest.RolloutState) *manifest.Rollout {
+	return &manifest.Rollout{Base: rev - 1, Newest: rev, State: state, Nodes: []manifest.ReleasedNode{{Node: node, UpTo: rev}}}
+}
+
+func TestTreesFollowEachOtherWithoutDeadlock(t *testing.T) {
+	for name, c := range map[string]struct {
+		site, certs           []manifest.Commit
+		siteTrial, certsTrial *manifest.Rollout
+		siteUpTo, certsUpTo   manifest.Revision
+	}{
+		"alone":             {by("a", 1), nil, nil, nil, 9, 9},
+		"certificate first": {by("a", 2), by("a", 1), nil, nil, 1, 9},
+		"site first":        {by("a", 1), by("a", 2), nil, nil, 9, 1},
+		"alternating":       {by("a", 1, 3), by("a", 2, 4), nil, nil, 0, 9},
+		"own edit":          {by("me", 2), by("a", 1), nil, nil, 9, 9},
+		"take-back":         {[]manifest.Commit{{Revision: 3, TakesBack: 1}}, by("a", 2), nil, nil, 9, 9},
+		"around a trial":    {by("a", 1, 5), by("a", 3), nil, triedBy("a", 3, 0), 2, 2},
+		"an older trial":    {by("a", 5), by("a", 3), triedBy("me", 5, 0), triedBy("a", 3, 0), 4, 2},
+		"a newer trial":     {by("a", 3, 7), by("a", 5), triedBy("me", 3, 0), triedBy("a", 5, 0), 9, 4},
+		"a paused trial":    {by("a", 5), by("a", 3), nil, triedBy("a", 3, manifest.RolloutPaused), 9, 2},
+	} {
+		p, main, shared := twoTrees(c.site, c.certs)
+		main.Log.Rollout, shared.Log.Rollout = c.siteTrial, c.certsTrial
+		if got := p.Decide(time.Unix(1, 0)).Trees; got[0].TakeUpTo != c.siteUpTo || got[1].TakeUpTo != c.certsUpTo {
+			t.Errorf("%s: the trees take up to %d and %d", name, got[0].TakeUpTo, got[1].TakeUpTo)
+		}
+	}
+}
+
+func TestOfTwoOffersExactlyOneGoesFirst(t *testing.T) {
+	written := func(first, last int64) *Offer { return &Offer{First: time.Unix(first, 0), Last: time.Unix(last, 0)} }
+	for name, c := range map[string]struct {
+		site, certs *Offer
+		siteFirst   bool
+	}{
+		"site first":        {written(1, 2), written(3, 4), true},
+		"certificate first": {written(3, 4), written(1, 2), false},
+		"overlapping":       {written(1, 3), written(2, 4), false},
+		"undated site":      {&Offer{}, written(2, 4), false},
+		"undated keys":      {written(1, 2), &Offer{}, false},
+	} {
+		p, main, shared := twoTrees(nil, nil)
+		p.Offer(main, c.site)
+		p.Offer(shared, c.certs)
+		site, _ := p.Admit(main, c.site)
+		if certs, _ := p.Admit(shared, c.certs); site.Lasts() == c.siteFirst || certs.Lasts() != c.siteFirst {
+			t.Errorf("%s: the site waits for %q, the certificates for %q", name, site, certs)
+		}
+	}
+}
+
+func TestMainTreeIsSuspectUntilItHasRecovered(t *testing.T) {
+	now, trial := time.Unix(1, 0), triedBy("me", 2, 0)
+	failing := Record{Failure: Failure{Since: now}}
+	for name, c := range map[string]struct {
+		rollout  *manifest.Rollout
+		record   Record
+		unplaced []manifest.Commit
+		want     bool
+	}{
+		"fails on trial":         {trial, failing, nil, true},
+		"not tried yet":          {trial, Record{Placed: Files{Generation: 1}}, nil, true},
+		"healthy on trial":       {trial, Record{}, nil, false},
+		"paused":                 {triedBy("me", 2, manifest.RolloutPaused), failing, nil, false},
+		"being taken back":       {nil, failing, by("a", 3), true},
+		"fails without a change": {nil, failing, nil, false},
+	} {
+		p, main, shared := twoTrees(c.unplaced, nil)
+		main.Log.Rollout, main.Tracker.record = c.rollout, c.record
+		shared.Log.Rollout, shared.Tracker.record = trial, Record{Failure: failing.Failure, Health: &Run{}}
+		if got := p.BlamesMain(now, shared); got != c.want {
+			t.Errorf("%s: suspect is %v", name, got)
+		}
+	}
+}
+
+func TestHalfAPairStopsTheReloadOfACheckedTree(t *testing.T) {
+	pair := func(key Half) map[string]Half { return map[string]Half{"a.key": key, "a.crt": {false, "old"}} }
+	for key, want := range map[Half]Cause{{true, "new"}: ByKeyPair, {}: ""} {
+		p, main, shared := twoTrees(nil, nil)
+		shared.Disk.Refused = "a.key"
+		shared.HoldsHalf(time.Unix(1, 0), time.Unix(1, 0), pair(Half{true, "old"}), pair(key))
+		if got := p.otherObstacle(main); got.Cause != want {
+			t.Errorf("the obstacle is %q, want %q", got, want)
+		}
+	}
+}
