@@ -72,10 +72,13 @@ func (g *Gate) needsHeld(ctx context.Context, main *Gate, from, to *manifest.Man
 	if g == main || g.holder == nil || main.judge.own != nil {
 		return Outcome{}, false
 	}
+	g.mu.Lock()
+	strands := g.planner().Strands(&g.facts)
+	g.mu.Unlock()
 	s, err := g.holder.LoopStatus(ctx)
 	staying, coming := heldIn(s), heldPaths{}
 	for _, p := range s.Noted[loop.GuardCheck] {
-		if n := s.Notes[p]; s.Missing > 0 || n.Reason().Left {
+		if n := s.Notes[p]; strands || s.Missing > 0 || n.Reason().Left {
 			staying[p] = n
 		} else { // it passes when the main tree's change does
 			delete(staying, p)
@@ -83,9 +86,6 @@ func (g *Gate) needsHeld(ctx context.Context, main *Gate, from, to *manifest.Man
 		}
 	}
 	view, known := g.View(g.cfg.Tree)
-	g.mu.Lock()
-	strands := g.planner().Strands(&g.facts)
-	g.mu.Unlock()
 	if err != nil || len(staying) == 0 && !strands || !known {
 		return Outcome{}, false
 	}
