@@ -228,17 +228,12 @@ func (s *clusterService) Manifest(req *pb.ManifestRequest, stream grpc.ServerStr
 }
 
 // viewAt waits until a tree has been committed up to a revision here.
-func (s *clusterService) viewAt(ctx context.Context, tree string, rev manifest.Revision) (manifest.View, error) {
-	ch, stop := s.cfg.Log.Watch()
-	defer stop()
-	for {
-		if v, ok := s.cfg.Log.View(tree); ok && v.Revision >= rev {
-			return v, nil
-		}
-		select {
-		case <-ctx.Done():
-			return manifest.View{}, fmt.Errorf("tree %q at revision %d is not known here: %w", tree, rev, ctx.Err())
-		case <-ch:
-		}
+func (s *clusterService) viewAt(ctx context.Context, tree string, rev manifest.Revision) (v manifest.View, err error) {
+	if awaitLog(ctx, s.cfg.Log.Watch, func() (known bool) {
+		v, known = s.cfg.Log.View(tree)
+		return known && v.Revision >= rev
+	}) != nil {
+		return v, fmt.Errorf("tree %q at revision %d is not known here: %w", tree, rev, ctx.Err())
 	}
+	return v, nil
 }

@@ -271,17 +271,8 @@ func (s *joinServer) fits(req *pb.JoinRequest, clusterID string) error {
 	for _, t := range s.cfg.Log.Trees() {
 		known = append(known, t.Name)
 	}
-	var extra, missing []string
-	for _, name := range req.GetTrees() {
-		if !slices.Contains(known, name) {
-			extra = append(extra, name)
-		}
-	}
-	for _, name := range known {
-		if !slices.Contains(req.GetTrees(), name) {
-			missing = append(missing, name)
-		}
-	}
+	extra := slices.DeleteFunc(slices.Clone(req.GetTrees()), func(name string) bool { return slices.Contains(known, name) })
+	missing := slices.DeleteFunc(slices.Clone(known), func(name string) bool { return slices.Contains(req.GetTrees(), name) })
 	if len(extra)+len(missing) == 0 {
 		return nil
 	}

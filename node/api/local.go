@@ -135,11 +135,29 @@ const commandTimeout = 10 * time.Second
 func (s *localService) do(ctx context.Context, cmd *pb.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	out, err := s.cfg.Log.Do(ctx, cmd)
+	return s.explain(outcomeErr(s.cfg.Log.Do(ctx, cmd)))
+}
+
+// outcomeErr returns why a command was not committed, or was refused.
+func outcomeErr(out *pb.Outcome, err error) error {
 	if err != nil {
-		return s.explain(err)
+		return err
 	}
 	return machine.OutcomeErr(out)
+}
+
+// awaitLog calls done now and after each change of the log, until it returns true or ctx ends.
+func awaitLog(ctx context.Context, watch func() (<-chan struct{}, func()), done func() bool) error {
+	changed, stop := watch()
+	defer stop()
+	for !done() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-changed:
+		}
+	}
+	return nil
 }
 
 // explain turns a time-out without a quorum into the reason for it.

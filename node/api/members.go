@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // roleChangeTimeout bounds a change of the membership for which a person waits. It leaves time to
@@ -113,19 +115,15 @@ func (s *localService) TransferLeader(ctx context.Context, req *pb.TransferLeade
 // memberCalled finds a member by name or id. This node may not have heard yet
 // of one that has just joined.
 func (s *localService) memberCalled(ctx context.Context, node string) (cluster.Member, error) {
-	for _, read := range []func(context.Context) error{nil, s.cfg.Log.Barrier} {
-		if read != nil {
-			ctx, cancel := context.WithTimeout(ctx, commandTimeout)
-			defer cancel()
-			if err := read(ctx); err != nil {
-				return cluster.Member{}, s.explain(err)
-			}
+	called := func(m cluster.Member) bool { return named(m, []string{node}) }
+	if !slices.ContainsFunc(s.cfg.Log.Members(), called) {
+		if err := s.read(ctx); err != nil {
+			return cluster.Member{}, err
 		}
-		for _, m := range s.cfg.Log.Members() {
-			if m.Name == node || string(m.ID) == node {
-				return m, nil
-			}
-		}
+	}
+	members := s.cfg.Log.Members()
+	if i := slices.IndexFunc(members, called); i >= 0 {
+		return members[i], nil
 	}
 	return cluster.Member{}, s.noMember(node)
 }
@@ -145,13 +143,11 @@ func (s *localService) askLeader(ctx context.Context, call func(context.Context,
 		if err == nil || !passing(err) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, 100*time.Millisecond) != nil {
 			if !s.cfg.Log.Quorum() {
 				return s.noQuorum()
 			}
 			return err
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -162,11 +162,7 @@ func (s *clusterService) handOver(ctx context.Context, to cluster.NodeID) error 
 }
 
 func (s *clusterService) commit(ctx context.Context, cmd *pb.Command) error {
-	out, err := s.cfg.Log.Do(ctx, cmd)
-	if err != nil {
-		return err
-	}
-	return machine.OutcomeErr(out)
+	return outcomeErr(s.cfg.Log.Do(ctx, cmd))
 }
 
 // retriable marks a failure of Raft whose outcome is unknown, so that the caller tries

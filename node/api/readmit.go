@@ -83,11 +83,7 @@ func (s *returnService) readmit(ctx context.Context, req *pb.ReturnRequest) (*pb
 	if !m.GetFollower() && m.GetWish() == "" && s.join.follower(&pb.JoinRequest{NodeId: m.GetId()}) {
 		m.Follower, m.Standby = true, true
 	}
-	out, err := log.Do(ctx, &pb.Command{Do: &pb.Command_ReadmitMember{ReadmitMember: &pb.ReadmitMember{Member: m}}})
-	if err != nil {
-		return nil, err
-	}
-	switch err := machine.OutcomeErr(out); {
+	switch err := outcomeErr(log.Do(ctx, &pb.Command{Do: &pb.Command_ReadmitMember{ReadmitMember: &pb.ReadmitMember{Member: m}}})); {
 	case ownPKI && isCode(err, machine.CodeNameTaken):
 		return nil, cluster.ErrNotMember
 	case err != nil && !isCode(err, machine.CodeMemberExists): // then an earlier attempt got through

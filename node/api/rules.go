@@ -37,10 +37,7 @@ func (s *localService) Rules(ctx context.Context, req *pb.RulesRequest) (*pb.Rul
 			return nil, err
 		}
 	}
-	res := &pb.RulesResponse{Rules: log.Rules(), NotSettable: s.whyNoRules()}
-	for _, t := range log.Trees() {
-		res.Trees = append(res.Trees, t.Name)
-	}
+	res := &pb.RulesResponse{Rules: log.Rules(), NotSettable: s.whyNoRules(), Trees: treeNames(log, "")}
 	if req.GetHistory() {
 		res.History = log.RuleChanges()
 	}
@@ -71,17 +68,12 @@ func (s *localService) whyNoRules() string {
 func (s *localService) awaitRulesFormat(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	changed, stop := s.cfg.Log.Watch()
-	defer stop()
-	for s.cfg.Log.Format() < machine.UnattendedFormat {
-		if why := s.whyNoRules(); why != "" {
-			return status.Error(codes.FailedPrecondition, why)
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the log has not moved to format %d yet; try again: %w", machine.UnattendedFormat, s.explain(ctx.Err()))
-		case <-changed:
-		}
+	decided := func() bool { return s.cfg.Log.Format() >= machine.UnattendedFormat || s.whyNoRules() != "" }
+	if err := awaitLog(ctx, s.cfg.Log.Watch, decided); err != nil {
+		return fmt.Errorf("the log has not moved to format %d yet; try again: %w", machine.UnattendedFormat, s.explain(err))
+	}
+	if why := s.whyNoRules(); why != "" {
+		return status.Error(codes.FailedPrecondition, why)
 	}
 	return nil
 }

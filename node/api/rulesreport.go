@@ -36,14 +36,8 @@ type Rules struct {
 
 // ReportRules answers a member, or a command on this node.
 func (r *Rules) ReportRules(ctx context.Context, req *pb.ReportRulesRequest) (*pb.RulesReport, error) {
-	changed, stop := r.Log.Watch()
-	defer stop()
-	for r.Log.Rules().GetVersion() < req.GetAwaitVersion() {
-		select {
-		case <-ctx.Done():
-			return nil, fmt.Errorf("the rules have not reached it: %w", ctx.Err())
-		case <-changed:
-		}
+	if err := awaitLog(ctx, r.Log.Watch, func() bool { return r.Log.Rules().GetVersion() >= req.GetAwaitVersion() }); err != nil {
+		return nil, fmt.Errorf("the rules have not reached it: %w", err)
 	}
 	current, err := r.apply(ctx, req)
 	cfg, report := r.Settings(), &pb.RulesReport{Version: current.GetVersion()}

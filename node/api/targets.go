@@ -18,10 +18,7 @@ func (s *localService) AddTarget(ctx context.Context, req *pb.AddTargetRequest) 
 	if p == nil {
 		return nil, status.Error(codes.InvalidArgument, "no target")
 	}
-	var known []string
-	for _, t := range s.cfg.Log.Trees() {
-		known = append(known, t.Name)
-	}
+	known := treeNames(s.cfg.Log, "")
 	for _, name := range p.GetTrees() {
 		if !slices.Contains(known, name) {
 			return nil, status.Errorf(codes.NotFound, "the cluster has no tree %q: it has %s", name, strings.Join(known, ", "))

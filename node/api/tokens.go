@@ -69,10 +69,7 @@ func (s *localService) RevokeToken(ctx context.Context, req *pb.RevokeTokenReque
 func (s *localService) read(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	if err := s.cfg.Log.Barrier(ctx); err != nil {
-		return s.explain(err)
-	}
-	return nil
+	return s.explain(s.cfg.Log.Barrier(ctx))
 }
 
 // Token makes a join token. Only the digest of its secret goes into the log.

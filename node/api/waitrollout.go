@@ -16,30 +16,23 @@ import (
 // name, in all. It fails if a rollout is paused (*obstacleError), does not end in time, or takes such
 // a change back (*takenBackError).
 func waitRollouts(ctx context.Context, log localLog, tree string, rev manifest.Revision) error {
-	changed, stop := log.Watch()
-	defer stop()
 	paused := func(context.Context) *pb.Obstacle {
 		if r := openRollout(log, tree, rev); r != nil {
 			return pauseObstacle(r)
 		}
 		return nil
 	}
-	return untilObstacle(ctx, paused, func(ctx context.Context) error {
-		for {
+	return untilObstacle(ctx, paused, func(ctx context.Context) (back error) {
+		var open *manifest.Rollout
+		err := awaitLog(ctx, log.Watch, func() bool {
 			known := log.Revision() >= rev // before the rollout, which begins with its revision
-			r := openRollout(log, tree, rev)
-			if err := takenBack(log, tree, rev); err != nil || known && r == nil {
-				return err
-			}
-			select {
-			case <-changed:
-			case <-ctx.Done():
-				if r == nil {
-					return nil // this node lacks the revision, so it is late itself
-				}
-				return fmt.Errorf("the rollout of revision %d has not ended yet: see `gatesync rollout status`", r.Newest)
-			}
+			open, back = openRollout(log, tree, rev), takenBack(log, tree, rev)
+			return back != nil || known && open == nil
+		})
+		if err != nil && open != nil { // without a rollout this node lacks the revision, so it is late itself
+			return fmt.Errorf("the rollout of revision %d has not ended yet: see `gatesync rollout status`", open.Newest)
 		}
+		return back
 	})
 }
 

@@ -75,18 +75,17 @@ func (t *Tree) CountConflicts() (n int, err error) {
 
 // Conflict returns one conflict, or ErrNoConflict.
 func (t *Tree) Conflict(id string) (c Conflict, err error) {
-	err = t.records.db.View(func(tx *sealed.Tx) error {
-		v, err := tx.Bucket(bucketConflicts).Get([]byte(id))
-		if err != nil {
-			return err
-		}
-		if v == nil {
+	err = t.records.db.View(func(tx *sealed.Tx) (err error) {
+		if c, err = readConflict(tx, id); err == nil && c.ID == "" {
 			return fmt.Errorf("%q: %w", id, ErrNoConflict)
 		}
-		c, err = decodeConflict(id, v)
 		return err
 	})
 	return c, err
+}
+
+func readConflict(tx *sealed.Tx, id string) (Conflict, error) {
+	return readRecord(tx.Bucket(bucketConflicts), id, func(b []byte) (Conflict, error) { return decodeConflict(id, b) })
 }
 
 // ConflictContent opens the content of a conflict.

@@ -71,7 +71,7 @@ func (j Job) writeLostEdits(tx *sealed.Tx) (err error) {
 		err = cmp.Or(err, putLostEdit(tx, c, lostedit.Conflict))
 	}
 	for _, id := range j.droppedConflicts {
-		c, getErr := readRecord(tx.Bucket(bucketConflicts), id, func(b []byte) (Conflict, error) { return decodeConflict(id, b) })
+		c, getErr := readConflict(tx, id)
 		err = cmp.Or(err, getErr, tx.Bucket(bucketMeta).Delete([]byte(metaLostEdit+c.Path)))
 	}
 	for _, step := range j.uncopied {
