@@ -91,6 +91,7 @@ func TestPromise_NoSinglePoint_AuthorFirstKeepsABadEdit(t *testing.T) {
 		write(t, author.tree, "site", "BAD")
 		c.rolledOut("site", good)
 		other.finds("change-taken-back", "")
+		expectAnswer(t, author.ask("wait"), 1, "was taken back")
 		author.waits()
 		s, err := author.status()
 		if err != nil {

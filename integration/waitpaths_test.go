@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,6 +48,30 @@ func TestWaitForSomePaths(t *testing.T) {
 	for _, args := range [][]string{{}, {"upload"}, {"upload-typo"}} {
 		if a := author.ask("wait", append(args, "--timeout", "5s")...); a.code != 1 || !strings.Contains(a.stderr, `"upload`) {
 			t.Errorf("wait %q: %+v", args, a)
+		}
+	}
+}
+
+// wait repeats no refusal of another node whose cause is gone, and waits for the reload after an edit of an ignored file.
+func TestWaitLooksAgain(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	author, other := c.nodes[0], c.nodes[1]
+	c.revised(author, "site", "1")
+	other.hooks(fmt.Sprintf(`{check: "sh -c '! grep -q yes %[1]s/refuses'", apply: "sh -c 'cat .local.swp >%[1]s/loaded; true'", `+
+		`reload_on: .local.swp}`, c.dir))
+	other.waits()
+	for code, editor := range map[int]*node{1: author, 4: other} {
+		write(t, c.dir, "refuses", "yes")
+		write(t, editor.tree, "site", editor.name)
+		expectAnswer(t, editor.ask("wait"), code, "check")
+		expectAnswer(t, author.ask("wait"), code, "check")
+		write(t, c.dir, "refuses", "no")
+		author.waits()
+		write(t, other.tree, ".local.swp", editor.name)
+		editor.waits()
+		if err := checkFile(c.dir, "loaded", editor.name); err != nil {
+			t.Error(err)
 		}
 	}
 }

@@ -65,7 +65,7 @@ func (w *waiter) run(asked context.Context) (*pb.WaitResponse, error) {
 
 // round waits once for all members. The revision 0 is the newest.
 func (w *waiter) round(asked, ctx context.Context, rev manifest.Revision) (_ *pb.WaitResponse, err error) {
-	w.settled = map[string]*loop.Status{}
+	w.settled, w.begunAt = map[string]*loop.Status{}, w.cfg.Log.Revision()
 	switch {
 	case w.req.GetRolloutOnly():
 		return waitResponse(rev, nil, w.waitRolloutSteps(ctx, w.req.GetTree(), rev, time.Duration(w.req.GetTimeoutNs()))), ctx.Err()

@@ -22,25 +22,53 @@ const (
 	maxLostEdits = 1000
 )
 
-// trace returns the changes of some commits of all trees, from a revision on.
+// trace returns the changes of some commits of all trees, from a revision on. A change is only suspected while an
+// earlier one of another tree is still on trial, because the failure of that one acquits it.
 func (w *waiter) trace(from manifest.Revision, matters func(manifest.Commit) bool) (changes []lostedit.Change) {
+	open := openRollout(w.cfg.Log, "", w.lastTakeBack().Revision) // before the commits, which then have its end
 	for _, name := range treeNames(w.cfg.Log, "") {
 		view, _ := w.cfg.Log.View(name)
 		commits, _ := w.cfg.Log.Since(name, from-1)
 		changes = append(changes, lostedit.Trace(view, commits, matters)...)
 	}
+	for i, ch := range changes {
+		if by := ch.Fate.By; open != nil && open.Base < by.Revision && open.UpTo(by.FailedOn) > open.Base {
+			changes[i].Fate.State = fate.Suspected
+		}
+	}
 	return changes
+}
+
+// lastTakeBack returns the newest recent take-back of any tree, or the zero value.
+func (w *waiter) lastTakeBack() (last manifest.Commit) {
+	log, ok := w.cfg.Log.(interface { // a released type has localLog, so that cannot grow
+		TakenBack(string) (manifest.Commit, int)
+	})
+	if !ok {
+		return last
+	}
+	for _, name := range treeNames(w.cfg.Log, "") {
+		if c, _ := log.TakenBack(name); c.Revision > last.Revision {
+			last = c
+		}
+	}
+	return last
+}
+
+// failsInTrial reports whether a hook has failed on a gateway that tries another change, whose take-back may repair it.
+func (w *waiter) failsInTrial(a *memberAnswer) bool {
+	tries := func(tree string) bool {
+		view, _ := w.cfg.Log.View(tree)
+		r := view.Rollout
+		return r != nil && r.State != manifest.RolloutPaused && r.UpTo(string(a.member.ID)) > r.Base
+	}
+	return len(w.req.GetOnly()) == 0 && slices.ContainsFunc(a.trees, a.hookFailed) &&
+		(slices.ContainsFunc(treeNames(w.cfg.Log, ""), tries) || w.lastTakeBack().Revision > w.begunAt)
 }
 
 // recentEdits traces the recent edits of all nodes. It reads the history only after a take-back.
 func (w *waiter) recentEdits() []lostedit.Change {
-	log, ok := w.cfg.Log.(interface { // a released type has localLog, so that cannot grow
-		TakenBack(string) (manifest.Commit, int)
-	})
-	if !ok || !slices.ContainsFunc(treeNames(w.cfg.Log, ""), func(name string) bool {
-		last, _ := log.TakenBack(name)
-		return time.Since(time.Unix(0, last.Time)) < lostedit.MaxAge
-	}) {
+	if time.Since(time.Unix(0, w.lastTakeBack().Time)) > lostedit.MaxAge {
 		return nil
 	}
 	return w.trace(max(w.cfg.Log.Oldest(), max(w.command.Revision, recentRevisions)-recentRevisions+1), func(c manifest.Commit) bool {

@@ -36,6 +36,7 @@ type waiter struct {
 	// These belong to the latest round.
 	settled map[string]*loop.Status // of this node's trees, when their edits were committed or held
 	answers []*memberAnswer
+	begunAt manifest.Revision
 }
 
 // rounds waits until ctx ends or the answer is final. It keeps a failure if the time does not suffice for another answer.
@@ -46,7 +47,7 @@ func (w *waiter) rounds(asked, ctx context.Context) (*pb.WaitResponse, error) {
 		if !again {
 			break
 		}
-		previous, failed := res, res.GetRollout() != "" || len(res.GetHeld()) > 0
+		previous, failed := res, res.GetRollout() != "" || len(res.GetHeld())+len(res.GetFailed()) > 0
 		if res, err = w.round(asked, ctx, next); failed && ctx.Err() != nil {
 			return previous, nil
 		}
@@ -67,7 +68,7 @@ func (w *waiter) nextRound(ctx context.Context, res *pb.WaitResponse, met time.T
 	switch {
 	case back && (worst == fate.TakenBack || len(changes) == 0), worst == fate.Suspected && timeout > 0 && time.Since(met) > timeout:
 		return 0, false
-	case worst == fate.Suspected, len(res.GetHeld()) > 0 && h.mayEnd(met, time.Now()):
+	case worst == fate.Suspected, len(res.GetHeld()) > 0 && h.mayEnd(met, time.Now()), slices.ContainsFunc(w.answers, w.failsInTrial):
 		return rev, wait.For(ctx, roundInterval) == nil
 	}
 	return rev, retried || h.released || back && !named

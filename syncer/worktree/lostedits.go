@@ -117,8 +117,13 @@ func noteOverwritten(tx *sealed.Tx, step *loop.Step, now int64) error {
 
 func putLostEdit(tx *sealed.Tx, c Conflict, kind lostedit.Kind) error {
 	switch repair.CopyCause(c.Why) {
-	case "restore", "deploy", "move": // that command has reported it
+	case "deploy", "move": // that command has reported it
 		return nil
+	case "restore": // a joiner also does that by itself, if the check refuses its files
+		if note, err := readRecord(tx.Bucket(bucketNotes), string(c.Path), decodeNote); note.Guard != loop.GuardJoiner {
+			return err
+		}
+		kind = lostedit.Found
 	case "join", "cluster_wins":
 		kind = lostedit.Found
 	}
