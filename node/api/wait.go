@@ -57,6 +57,9 @@ func (w *waiter) run(asked context.Context) (*pb.WaitResponse, error) {
 	if err != nil {
 		return nil, err
 	}
+	if by := res.GetRolloutOutcome().GetTakenBackBy(); by != 0 {
+		w.awaitTakeBack(ctx, manifest.Revision(by))
+	}
 	if w.req.GetTargets() && !res.GetEarly() {
 		w.waitTargets(ctx, manifest.Revision(res.GetRevision()), res)
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -135,4 +136,13 @@ func (w *waiter) reportTree(t *trees.Tree, recent []lostedit.Change, res *pb.Wai
 		w.cfg.Logger.Warn("cannot record the report of lost edits, so the next wait repeats it", "tree", t.Config.Name, "err", err)
 	}
 	return nil
+}
+
+// awaitTakeBack gives this node time to put the old files back, because a correction before that would lose a conflict.
+func (w *waiter) awaitTakeBack(ctx context.Context, rev manifest.Revision) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	for _, t := range w.concerned(w.cfg.Trees.All()) {
+		_ = t.Syncer.WaitPlaced(ctx, rev) // the command fails in any case
+	}
 }
