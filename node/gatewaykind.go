@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -80,10 +81,7 @@ func (n *storage) recordGateway(ctx context.Context, tree, kind string) error {
 	out, err := n.clusterLog().Do(ctx, &pb.Command{Do: &pb.Command_PutRules{PutRules: &pb.PutRules{
 		Tree: tree, Rules: set.Proto(), Expected: present.GetVersion(), Author: "gatesync", Node: n.file.Name, Id: rand.Text(),
 	}}})
-	if err != nil {
-		return err
-	}
-	return machine.OutcomeErr(out)
+	return cmp.Or(err, machine.OutcomeErr(out))
 }
 
 // addSetupStatus adds to a status what the settings lack, and why the last reload was refused.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,8 +163,7 @@ func completeRejoin(ctx context.Context, cfg config.Config, o Options, stopped e
 // replaceBroken joins as a new member if a node cannot be opened because it has lost its log or
 // its identity. It returns nil if the data directory has a new node, and otherwise the cause.
 func replaceBroken(ctx context.Context, cfg config.Config, o Options, cause error) error {
-	var lost *datadir.PartError
-	if o.Credential == nil || !errors.As(cause, &lost) {
+	if o.Credential == nil || !errors.As(cause, new(*datadir.PartError)) {
 		return cause
 	}
 	credential, err := o.Credential()
@@ -197,9 +197,4 @@ func joinAgain(ctx context.Context, cfg config.Config, o Options, join offline.J
 	return nil
 }
 
-func loggerOf(o Options) *slog.Logger {
-	if o.Log == nil {
-		return slog.New(slog.DiscardHandler)
-	}
-	return o.Log
-}
+func loggerOf(o Options) *slog.Logger { return cmp.Or(o.Log, slog.New(slog.DiscardHandler)) }

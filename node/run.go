@@ -90,11 +90,8 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 
 // rejoins reports whether the node has stopped to give up its log and get the cluster's, or to recover.
 func rejoins(err error) bool {
-	var yield *halt.YieldError
-	var rebuild *halt.RebuildError
-	var admitted *admittedError
-	return errors.As(err, &admitted) || lineage.Stops(err) ||
-		errors.As(err, &yield) || errors.As(err, &rebuild) || errors.Is(err, members.ErrReturned)
+	return errors.As(err, new(*admittedError)) || lineage.Stops(err) ||
+		errors.As(err, new(*halt.YieldError)) || errors.As(err, new(*halt.RebuildError)) || errors.Is(err, members.ErrReturned)
 }
 
 // start starts all parts. Run stops them in the reverse order. Parts that write to the data

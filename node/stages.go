@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/platform"
@@ -104,22 +105,19 @@ func (e *StuckError) Error() string {
 // stop stops everything in the reverse order and waits.
 func (s *stages) stop() error {
 	var stuck []string
-	for i := len(s.list) - 1; i >= 0; i-- {
-		st := s.list[i]
+	for _, st := range slices.Backward(s.list) {
 		limit := st.limit
 		if st.onDisk {
 			limit += s.patience
 		}
 		begun := time.Now()
 		st.stop()
-		timer := time.NewTimer(limit)
 		select {
 		case <-st.done:
-		case <-timer.C:
+		case <-time.After(limit):
 			stuck = append(stuck, st.name)
 			s.logger.Warn("did not end in time", "part", st.name, "limit", limit)
 		}
-		timer.Stop()
 		if over := time.Since(begun) - st.limit; st.onDisk && over > 0 {
 			s.patience = max(0, s.patience-over)
 		}

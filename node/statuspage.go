@@ -4,50 +4,44 @@ import (
 	"context"
 
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/web/overview"
 	"github.com/gatesync/gatesync/web/page"
 )
 
 func (n *servers) statusPage(service pb.LocalServer) *page.Page {
-	source := &pageSource{service: service, report: n.report, log: n.log}
+	source := pageSource{pageCluster{n, service}}
 	p := page.New(overview.Gatherer{Source: source, Advise: n.opts.Advise}, n.cfg.HTTPToken)
 	p.SetTokenAlways(n.cfg.HTTPTokenAlways)
-	p.Browse(pageCluster{n, service})
+	p.Browse(source.pageCluster)
 	return p
 }
 
 // pageSource answers the questions of the status page inside of the daemon. It is an
 // overview.Source.
-type pageSource struct {
-	service pb.LocalServer
-	report  *report.Report
-	log     *raftstore.Store
-}
+type pageSource struct{ pageCluster }
 
 // Status implements overview.Source.
-func (s *pageSource) Status(ctx context.Context) (status.Status, error) {
-	st, err := s.report.Status(ctx)
-	st.LastHour = s.report.LastHour.Status()
+func (s pageSource) Status(ctx context.Context) (status.Status, error) {
+	st, err := s.node.report.Status(ctx)
+	st.LastHour = s.node.report.LastHour.Status()
 	return st, err
 }
 
 // Held implements overview.Source.
-func (s *pageSource) Held(ctx context.Context) ([]*pb.HeldItem, error) {
+func (s pageSource) Held(ctx context.Context) ([]*pb.HeldItem, error) {
 	res, err := s.service.Held(ctx, &pb.HeldRequest{})
 	return res.GetItems(), err
 }
 
 // Conflicts implements overview.Source.
-func (s *pageSource) Conflicts(ctx context.Context) ([]*pb.Conflict, error) {
+func (s pageSource) Conflicts(ctx context.Context) ([]*pb.Conflict, error) {
 	res, err := s.service.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
 	return res.GetConflicts(), err
 }
 
 // Latest implements overview.Source.
-func (s *pageSource) Latest(_ context.Context, limit int) ([]manifest.Commit, error) {
-	return s.log.History("", 0, limit), nil
+func (s pageSource) Latest(_ context.Context, limit int) ([]manifest.Commit, error) {
+	return s.History("", 0, limit), nil
 }

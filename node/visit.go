@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,10 +103,7 @@ func runFor(ctx context.Context, cfg config.Config, o VisitOptions, work func(co
 		err = cause // the node failed first, and err is only a result of that
 	}
 	cancel(nil)
-	if rerr := <-ran; err == nil {
-		err = rerr
-	}
-	return err
+	return cmp.Or(err, <-ran)
 }
 
 // reachCluster waits for the cluster as far as the command needs it.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/gatesync/gatesync/wait"
 )
 
 // announcer tells the other Raft members at once what is committed. Raft itself tells them
@@ -71,20 +73,13 @@ func (a *announcer) having(index, term uint64) map[raft.ServerID]memberProgress 
 func (a *announcer) await(ctx context.Context, id raft.ServerID, index uint64, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		a.mu.Lock()
 		m := a.members[id]
 		has := m != nil && m.has.PrevLogEntry >= index
 		a.mu.Unlock()
-		if has {
-			return true
-		}
-		select {
-		case <-ctx.Done():
-			return false
-		case <-tick.C:
+		if has || wait.For(ctx, 10*time.Millisecond) != nil {
+			return has
 		}
 	}
 }

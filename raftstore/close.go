@@ -62,6 +62,17 @@ func (s *Store) isClosing() bool {
 	}
 }
 
+// goInside runs f, which waits for Raft, on a goroutine for which Close waits. It returns false if the store is closing.
+func (s *Store) goInside(f func()) bool {
+	s.entering.RLock()
+	defer s.entering.RUnlock()
+	if s.isClosing() {
+		return false
+	}
+	s.inside.Go(f)
+	return true
+}
+
 // handOver gives leadership to another voter, so that the cluster need not notice
 // the loss of its leader first.
 func (s *Store) handOver() {
@@ -151,12 +162,10 @@ func within(limit time.Duration, f func()) bool {
 		defer close(back)
 		f()
 	}()
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case <-back:
 		return true
-	case <-timer.C:
+	case <-time.After(limit):
 		return false
 	}
 }

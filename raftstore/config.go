@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,25 +68,15 @@ type Tuning struct {
 }
 
 func (t Tuning) withDefaults() Tuning {
-	orTime := func(d *time.Duration, def time.Duration) {
-		if *d == 0 {
-			*d = def
-		}
-	}
-	orCount := func(n *uint64, def uint64) {
-		if *n == 0 {
-			*n = def
-		}
-	}
-	orTime(&t.Heartbeat, time.Second)
-	orTime(&t.Election, time.Second)
-	orTime(&t.Lease, 500*time.Millisecond)
-	orTime(&t.Commit, 500*time.Millisecond)
-	orTime(&t.RPC, 10*time.Second)
-	orTime(&t.SnapshotInterval, snapshotInterval)
-	orTime(&t.Stall, 5*time.Second)
-	orCount(&t.SnapshotThreshold, snapshotThreshold)
-	orCount(&t.TrailingLogs, trailingLogs)
+	t.Heartbeat = cmp.Or(t.Heartbeat, time.Second)
+	t.Election = cmp.Or(t.Election, time.Second)
+	t.Lease = cmp.Or(t.Lease, 500*time.Millisecond)
+	t.Commit = cmp.Or(t.Commit, 500*time.Millisecond)
+	t.RPC = cmp.Or(t.RPC, 10*time.Second)
+	t.SnapshotInterval = cmp.Or(t.SnapshotInterval, snapshotInterval)
+	t.Stall = cmp.Or(t.Stall, 5*time.Second)
+	t.SnapshotThreshold = cmp.Or(t.SnapshotThreshold, snapshotThreshold)
+	t.TrailingLogs = cmp.Or(t.TrailingLogs, trailingLogs)
 	return t
 }
 

@@ -40,8 +40,7 @@ func (e *DamagedError) Is(target error) bool { return target == ErrDamaged }
 
 // promised turns the error about a damaged file into a *DamagedError.
 func promised(err error) error {
-	var d *sealed.DamagedError
-	if errors.As(err, &d) {
+	if d, ok := errors.AsType[*sealed.DamagedError](err); ok {
 		return &DamagedError{File: d.File, Err: d.Err}
 	}
 	return err
@@ -103,9 +102,7 @@ func (g *guardedLogs) IsMonotonic() bool { return true }
 
 // GetLog implements raft.LogStore.
 func (g *guardedLogs) GetLog(index uint64, entry *raft.Log) error {
-	err := g.logs.GetLog(index, entry)
-	g.store.halt(err)
-	return err
+	return g.store.halt(g.logs.GetLog(index, entry))
 }
 
 // StoreLog implements raft.LogStore.
@@ -113,9 +110,7 @@ func (g *guardedLogs) StoreLog(entry *raft.Log) error { return g.StoreLogs([]*ra
 
 // StoreLogs implements raft.LogStore.
 func (g *guardedLogs) StoreLogs(entries []*raft.Log) error {
-	err := g.logs.StoreLogs(entries)
-	g.store.halt(err)
-	return err
+	return g.store.halt(g.logs.StoreLogs(entries))
 }
 
 // DeleteRange implements raft.LogStore. It keeps the entries that are needed if
@@ -135,9 +130,7 @@ func (g *guardedLogs) DeleteRange(from, to uint64) error {
 	if from > to {
 		return nil
 	}
-	err = g.logs.DeleteRange(from, to)
-	g.store.halt(err)
-	return err
+	return g.store.halt(g.logs.DeleteRange(from, to))
 }
 
 // guardedStable does the same for term and vote. It lies below retryingStableStore, which retries
@@ -149,16 +142,12 @@ type guardedStable struct {
 
 // Set implements raft.StableStore.
 func (g guardedStable) Set(key, value []byte) error {
-	err := g.StableStore.Set(key, value)
-	g.store.halt(err)
-	return err
+	return g.store.halt(g.StableStore.Set(key, value))
 }
 
 // SetUint64 implements raft.StableStore.
 func (g guardedStable) SetUint64(key []byte, v uint64) error {
-	err := g.StableStore.SetUint64(key, v)
-	g.store.halt(err)
-	return err
+	return g.store.halt(g.StableStore.SetUint64(key, v))
 }
 
 // report closes this node's connections and makes Guard return, if err is damage.
@@ -174,16 +163,16 @@ func (s *Store) report(err error) {
 	}
 }
 
-// halt does nothing unless err is damage. In that case the calling goroutine,
+// halt returns err unless it is damage. In that case the calling goroutine,
 // which belongs to Raft, waits for Close and ends, because everything that it did
 // next would build on the damage.
-func (s *Store) halt(err error) {
-	if !errors.Is(err, sealed.ErrDamaged) || !s.started.Load() {
-		return
+func (s *Store) halt(err error) error {
+	if errors.Is(err, sealed.ErrDamaged) && s.started.Load() {
+		s.report(err)
+		<-s.closing
+		runtime.Goexit()
 	}
-	s.report(err)
-	<-s.closing
-	runtime.Goexit()
+	return err
 }
 
 // Guard waits until ctx ends, and returns nil, or until this node's part of the
@@ -213,13 +202,5 @@ func (s *Store) renewSnapshots(ctx context.Context, wanted <-chan struct{}) {
 		if err := s.raft.Snapshot().Error(); err != nil && !s.isClosing() {
 			s.logger.Warn("cannot make a new snapshot in place of the damaged one yet", "err", err)
 		}
-	}
-}
-
-// nudge wakes the reader of a channel with one slot, unless it was woken already.
-func nudge(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
 	}
 }

@@ -2,7 +2,6 @@ package raftstore
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
@@ -67,10 +66,7 @@ func (s *Store) abandon(v divergenceReason) error {
 	if d.saved {
 		return nil
 	}
-	b, err := json.Marshal(d.verdict.Load())
-	if err == nil {
-		err = s.disk.Set(divergedKey, b)
-	}
+	err := writeValue(s.disk, divergedKey, d.verdict.Load())
 	s.report(err)
 	d.saved = err == nil
 	return err

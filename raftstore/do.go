@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -53,23 +54,17 @@ func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, e
 			return out, index, nil
 		}
 		nowhere = nowhere && leftNothing(err)
-		var large *TooLargeError
-		if errors.Is(err, ErrClosed) || errors.As(err, &large) {
+		if errors.Is(err, ErrClosed) || errors.As(err, new(*TooLargeError)) {
 			return nil, 0, end(err)
 		}
-		timer := time.NewTimer(retry.Next())
 		select {
 		case <-changed:
-		case <-timer.C:
+		case <-time.After(retry.Next()):
 		case <-s.closing:
-			err = ErrClosed
+			return nil, 0, end(ErrClosed)
 		case <-ctx.Done():
 		}
-		timer.Stop()
-		switch {
-		case errors.Is(err, ErrClosed):
-			return nil, 0, end(err)
-		case ctx.Err() != nil:
+		if ctx.Err() != nil {
 			return nil, 0, end(s.givenUp(ctx.Err(), err))
 		}
 	}
@@ -78,8 +73,7 @@ func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, e
 // leftNothing reports whether a failed attempt has certainly left nothing in any
 // log. A node that does not lead refuses a command before it writes.
 func leftNothing(err error) bool {
-	var notLeader *cluster.NotLeaderError
-	return errors.Is(err, cluster.ErrNotCommitted) || errors.As(err, &notLeader)
+	return errors.Is(err, cluster.ErrNotCommitted) || errors.As(err, new(*cluster.NotLeaderError))
 }
 
 // givenUp returns the error for a command that was not committed in time.
@@ -103,12 +97,10 @@ func (s *Store) attempt(ctx context.Context, changed <-chan struct{}, cmd *pb.Co
 		return nil, 0, cluster.NotCommitted(&TooLargeError{Size: size, Limit: machine.MaxEntry})
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	watching := make(chan struct{})
-	go func() {
-		defer close(watching)
-		s.cancelWhenLost(ctx, cancel, changed, leader)
-	}()
-	defer func() { cancel(); <-watching }()
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() { s.cancelWhenLost(ctx, cancel, changed, leader) })
 	out, index, err := s.cfg.Forward.Forward(ctx, leader, cmd)
 	if err == nil {
 		s.transport.traffic.sent.Add(int64(proto.Size(cmd)))
@@ -195,18 +187,16 @@ func (s *Store) enter(ctx context.Context, entry []byte) (<-chan answer, error) 
 		<-s.slots
 		return nil, ErrClosed
 	}
-	s.inside.Add(1)
 	s.pending.Add(1)
 	to := make(chan answer, 1)
-	go func() {
-		defer s.inside.Done()
+	s.inside.Go(func() {
 		defer func() { <-s.slots }()
 		a := s.apply(entry)
 		to <- a
 		if s.pending.Add(-1) == 0 && a.err == nil {
 			s.spread()
 		}
-	}()
+	})
 	return to, nil
 }
 

@@ -20,9 +20,9 @@ func (s *Store) follow(ctx context.Context) {
 		case raft.LeaderObservation, raft.RaftState:
 			return true
 		case raft.FailedHeartbeatObservation:
-			s.silent.set(cluster.NodeID(data.PeerID), true)
+			s.silent.Store(cluster.NodeID(data.PeerID), true)
 		case raft.ResumedHeartbeatObservation:
-			s.silent.set(cluster.NodeID(data.PeerID), false)
+			s.silent.Delete(cluster.NodeID(data.PeerID))
 		}
 		return false
 	})
@@ -38,7 +38,7 @@ func (s *Store) follow(ctx context.Context) {
 		if id := cluster.NodeID(elected); id != leader || first {
 			stop()
 			s.caughtUp.Store(false)
-			s.silent.forget()
+			s.silent.Clear() // each leader sends heartbeats of its own
 			s.tellLeader(id, first)
 			leader, stop = id, s.beginCatchUp(id != "")
 		}
@@ -68,12 +68,9 @@ func (s *Store) beginCatchUp(led bool) (stop func()) {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		s.catchUp(ctx)
-	}()
-	return func() { cancel(); <-done }
+	var running sync.WaitGroup
+	running.Go(func() { s.catchUp(ctx) })
+	return func() { cancel(); running.Wait() }
 }
 
 // catchUp waits until this node has applied everything that was committed when it
@@ -93,29 +90,9 @@ func (s *Store) catchUp(ctx context.Context) {
 
 // silentPeers holds the nodes that did not answer the latest heartbeat of this
 // leader. Safe for concurrent use.
-type silentPeers struct {
-	mu  sync.Mutex
-	who map[cluster.NodeID]bool
-}
-
-func (s *silentPeers) set(id cluster.NodeID, silent bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.who == nil {
-		s.who = map[cluster.NodeID]bool{}
-	}
-	s.who[id] = silent
-}
+type silentPeers struct{ sync.Map }
 
 func (s *silentPeers) is(id cluster.NodeID) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.who[id]
-}
-
-// forget deletes all entries, because each leader sends heartbeats of its own.
-func (s *silentPeers) forget() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.who = nil
+	_, silent := s.Load(id)
+	return silent
 }

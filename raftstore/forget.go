@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -20,8 +21,5 @@ func (s *Store) Forget(ctx context.Context, id cluster.NodeID) error {
 	}
 	forget := &pb.Command_ForgetMember{ForgetMember: &pb.ForgetMember{Id: string(id)}}
 	out, _, err := s.ApplyLocal(ctx, &pb.Command{Format: s.Format(), Do: forget})
-	if err != nil {
-		return err
-	}
-	return machine.OutcomeErr(out)
+	return cmp.Or(err, machine.OutcomeErr(out))
 }

@@ -135,8 +135,7 @@ func (f *fsm) Restore(in io.ReadCloser) error {
 	}
 	revision, files := f.machine.FilesDigest()
 	if err := f.machine.Restore(in); err != nil {
-		var newer *machine.NewerError
-		if errors.As(err, &newer) {
+		if newer, ok := errors.AsType[*machine.NewerError](err); ok {
 			f.ahead(newer.Format)
 		}
 		return err

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -28,17 +27,7 @@ type leadershipCheck struct {
 // verifyLeader asks a majority whether this node still leads, and passes on the
 // answer. It returns false if the store is closing.
 func (s *Store) verifyLeader(told func(error)) bool {
-	s.entering.RLock()
-	defer s.entering.RUnlock()
-	if s.isClosing() {
-		return false
-	}
-	s.inside.Add(1)
-	go func() {
-		defer s.inside.Done()
-		told(s.raft.VerifyLeader().Error())
-	}()
-	return true
+	return s.goInside(func() { told(s.raft.VerifyLeader().Error()) })
 }
 
 // raftProbeInterval is how often probeRaft probes Raft.
@@ -47,8 +36,8 @@ const raftProbeInterval = 10 * time.Second
 // probeRaft sends a request to the main goroutine of Raft at an interval. Any answer will do. While that
 // goroutine is stuck, this loop is stuck, too, and is reported.
 func (s *Store) probeRaft(ctx context.Context) {
-	for {
-		pulse.Busy(ctx, pulse.Short)
+	pulse.Busy(ctx, pulse.Short)
+	for open := true; open; open = s.pause(ctx, raftProbeInterval) {
 		answered := make(chan struct{})
 		if !s.verifyLeader(func(error) { close(answered) }) {
 			return
@@ -57,12 +46,6 @@ func (s *Store) probeRaft(ctx context.Context) {
 		case <-s.closing:
 			return
 		case <-answered:
-		}
-		pulse.Idle(ctx)
-		select {
-		case <-s.closing:
-			return
-		case <-periodic.Next(raftProbeInterval):
 		}
 	}
 }
@@ -86,11 +69,9 @@ func (l *leadershipCheck) latest(verify func(told func(error)) bool) time.Time {
 	}
 	wait := l.pending
 	l.mu.Unlock()
-	timer := time.NewTimer(verifyTimeout)
-	defer timer.Stop()
 	select {
 	case <-wait:
-	case <-timer.C:
+	case <-time.After(verifyTimeout):
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

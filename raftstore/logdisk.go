@@ -307,10 +307,6 @@ func (d *disk) StoreLogs(entries []*raft.Log) error {
 func (d *disk) DeleteRange(from, to uint64) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
-	return d.deleteRange(from, to)
-}
-
-func (d *disk) deleteRange(from, to uint64) error {
 	first, last := d.ends()
 	from, to = max(from, first), min(to, last)
 	if first == 0 || from > to {

@@ -135,18 +135,10 @@ func (s *Store) reconfigure(ctx context.Context, begin func() raft.Future) error
 
 // wait runs f, which waits for Raft, until ctx ends. f itself ends with Raft.
 func (s *Store) wait(ctx context.Context, f func() error) error {
-	s.entering.RLock()
-	if s.isClosing() {
-		s.entering.RUnlock()
+	back := make(chan error, 1)
+	if !s.goInside(func() { back <- f() }) {
 		return ErrClosed
 	}
-	s.inside.Add(1)
-	s.entering.RUnlock()
-	back := make(chan error, 1)
-	go func() {
-		defer s.inside.Done()
-		back <- f()
-	}()
 	select {
 	case err := <-back:
 		return err

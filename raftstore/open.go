@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,12 +163,8 @@ func writeFirst(cfg Config, init *pb.InitCluster, first cluster.Member, more []*
 }
 
 func (c Config) withDefaults() Config {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
-	if c.Reserve == 0 {
-		c.Reserve = defaultReserve
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	c.Reserve = cmp.Or(c.Reserve, defaultReserve)
 	if c.MayLead == nil {
 		c.MayLead = func() bool { return true }
 	}
@@ -229,11 +226,11 @@ func (s *Store) start() (err error) {
 	if err != nil {
 		return err
 	}
-	renew := make(chan struct{}, 1)
+	renew := wait.NewSignal()
 	kept := &snapshots{
 		SnapshotStore: files, dir: s.cfg.Dir, logger: s.logger,
 		made:  func(index uint64) error { return s.disk.SetUint64(snapshotKey, index) },
-		renew: func() { nudge(renew) },
+		renew: renew.Send,
 	}
 	if err := s.whole(kept); err != nil {
 		return err

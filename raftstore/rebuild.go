@@ -114,11 +114,7 @@ func WriteSuccessor(dir, next string) (err error) {
 			return err
 		}
 	}
-	b, err := json.Marshal(floor)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Set(voteFloorKey, b), vfs.SyncDir(next))
+	return errors.Join(writeValue(d, voteFloorKey, floor), vfs.SyncDir(next))
 }
 
 // voteFloorAfter returns the last entry of an abandoned log that the cluster may count on.

@@ -149,9 +149,7 @@ func (r *Replayed) restoreFrom(snapshots *snapshots, f *fsm) error {
 		r.configure(f, meta.Index, meta.Configuration)
 		return nil
 	}
-	if len(errs) > 0 { // the log may still reach back to its beginning
-		r.unusable = errors.Join(errs...)
-	}
+	r.unusable = errors.Join(errs...) // the log may still reach back to its beginning
 	return nil
 }
 
@@ -165,12 +163,8 @@ func (r *Replayed) configure(f *fsm, index uint64, c raft.Configuration) {
 
 // apply applies the entries behind the snapshot.
 func (r *Replayed) apply(disk *disk, f *fsm, upTo, mark uint64, tail func(Tailing)) error {
-	end, err := disk.LastIndex()
-	if err != nil {
-		return fmt.Errorf("find the log's end: %w", err)
-	}
+	first, end := disk.ends()
 	r.End = max(end, r.Last)
-	first, _ := disk.ends()
 	newest, err := number(disk, string(snapshotKey))
 	if err != nil {
 		return err
@@ -239,9 +233,7 @@ func Extent(dir string) (term, last uint64, err error) {
 	if term, err = number(disk, string(termKey)); err != nil {
 		return 0, 0, err
 	}
-	if last, err = disk.LastIndex(); err != nil {
-		return 0, 0, err
-	}
+	_, last = disk.ends()
 	// After a snapshot the log may be empty.
 	newest, err := number(disk, string(snapshotKey))
 	return term, max(last, newest), err

@@ -7,9 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
 )
 
 // committedKey is the index of an entry that is committed, as are all before it.
@@ -71,14 +69,7 @@ func (s *Store) resume(proven manifest.Revision) error {
 // markCommitted notes the newest committed entry for the next start, until the
 // store closes.
 func (s *Store) markCommitted(ctx context.Context) {
-	for noted := uint64(0); ; {
-		pulse.Idle(ctx)
-		select {
-		case <-s.closing:
-			return
-		case <-periodic.Next(markInterval):
-		}
-		pulse.Busy(ctx, pulse.Short)
+	for noted := uint64(0); s.pause(ctx, markInterval); {
 		if now := s.fsm.applied.Load(); now != noted && s.noteCommitted(now) == nil {
 			noted = now
 		}

@@ -71,10 +71,7 @@ func (s *stream) Accept() (net.Conn, error) {
 
 // Dial implements raft.StreamLayer.
 func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	s.mu.Lock()
-	shut := s.shut()
-	s.mu.Unlock()
-	if shut {
+	if s.isShut() {
 		return nil, errFenced
 	}
 	c, err := s.StreamLayer.Dial(address, min(timeout, dialTimeout))

@@ -1,12 +1,16 @@
 package raftstore
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/gatesync/gatesync/wait"
+)
 
 // watchers wakes all goroutines that wait for changes. Each has a channel with
 // one slot, so that several changes may wake it once.
 type watchers struct {
 	mu  sync.Mutex
-	all map[chan struct{}]bool // true: also for changes of files
+	all map[wait.Signal]bool // true: also for changes of files
 }
 
 // Watch returns a channel that becomes readable after each applied entry,
@@ -21,11 +25,11 @@ type WithoutFiles struct{ *Store }
 func (s WithoutFiles) Watch() (ch <-chan struct{}, stop func()) { return s.watchers.add(false) }
 
 func (w *watchers) add(files bool) (<-chan struct{}, func()) {
-	ch := make(chan struct{}, 1)
+	ch := wait.NewSignal()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.all == nil {
-		w.all = make(map[chan struct{}]bool)
+		w.all = make(map[wait.Signal]bool)
 	}
 	w.all[ch] = files
 	return ch, func() {
@@ -41,9 +45,8 @@ func (w *watchers) notifyOf(changeset bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for ch, files := range w.all {
-		if changeset && !files {
-			continue
+		if files || !changeset {
+			ch.Send()
 		}
-		nudge(ch)
 	}
 }

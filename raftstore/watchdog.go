@@ -28,14 +28,10 @@ func (w *watchedLogs) StoreLog(l *raft.Log) error { return w.StoreLogs([]*raft.L
 
 // StoreLogs implements raft.LogStore. Raft writes from one goroutine at a time.
 func (w *watchedLogs) StoreLogs(l []*raft.Log) error {
-	begun := time.Now()
-	w.since.Store(&begun)
+	w.since.Store(new(time.Now()))
 	defer w.since.Store(nil)
 	return w.logs.StoreLogs(l)
 }
-
-// DeleteRange implements raft.LogStore.
-func (w *watchedLogs) DeleteRange(first, last uint64) error { return w.logs.DeleteRange(first, last) }
 
 // stalled reports whether the present write takes longer than limit.
 func (w *watchedLogs) stalled(limit time.Duration) bool {
@@ -48,20 +44,25 @@ func (w *watchedLogs) stalled(limit time.Duration) bool {
 // leader whose disk is full hands leadership over.
 func (s *Store) watchdog(ctx context.Context) {
 	var yielded time.Time
-	for {
-		pulse.Idle(ctx)
-		select {
-		case <-s.closing:
-			return
-		case <-periodic.Next(min(s.cfg.Tuning.Stall/4, time.Second)):
-		}
-		pulse.Busy(ctx, pulse.Short)
+	for s.pause(ctx, min(s.cfg.Tuning.Stall/4, time.Second)) {
 		s.lookAtDisk()
 		if err := s.room(); err != nil && time.Since(yielded) > yieldInterval && s.leadsOthers() {
 			yielded = time.Now()
 			s.logger.Warn("this node leads and has no room for the log; handing over", "err", err)
 			s.handOver()
 		}
+	}
+}
+
+// pause waits for the next round of a loop. It returns false if the store closes first.
+func (s *Store) pause(ctx context.Context, interval time.Duration) bool {
+	pulse.Idle(ctx)
+	select {
+	case <-s.closing:
+		return false
+	case <-periodic.Next(interval):
+		pulse.Busy(ctx, pulse.Short)
+		return true
 	}
 }
 

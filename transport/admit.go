@@ -76,13 +76,7 @@ func (s *Server) admit(raw net.Conn) {
 // shake does the handshake.
 func (s *Server) shake(ctx context.Context, raw net.Conn) (*incomingConn, error) {
 	in := &incomingConn{raw: raw}
-	conf := serverConfig(s.cfg.Identity.now.Load(), &in.is, &in.proof)
-	choose := conf.GetConfigForClient
-	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		in.note = parseNote(hello.SupportedProtos)
-		in.overrules = slices.Contains(hello.SupportedProtos, overruleName(s.cfg.Instance.incarnation()))
-		return choose(hello)
-	}
+	conf := s.serverConfig(in)
 	if s.cfg.Compare != nil {
 		conf.NextProtos = append([]string{protoGRPC + comparing, protoRaft + comparing}, conf.NextProtos...)
 	}
@@ -201,11 +195,12 @@ func (s *Server) judgeRun(in *incomingConn, cas []*x509.Certificate) (v verdict,
 	return v, other
 }
 
-// serverConfig stores the caller's instance in is and its proof in proof. It asks
+// serverConfig records what the caller says about itself. It asks
 // members for a certificate and joiners for none. The certificate is judged after
 // the handshake, which has proved that the caller holds its key. So the caller
 // can be told why it is refused.
-func serverConfig(m *keyMaterial, is *Instance, proof *string) *tls.Config {
+func (s *Server) serverConfig(in *incomingConn) *tls.Config {
+	m := s.cfg.Identity.now.Load()
 	conf := func(cert tls.Certificate, auth tls.ClientAuthType, protos ...string) *tls.Config {
 		return &tls.Config{
 			MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{cert}, ClientAuth: auth, NextProtos: protos,
@@ -217,7 +212,8 @@ func serverConfig(m *keyMaterial, is *Instance, proof *string) *tls.Config {
 		if len(hello.SupportedProtos) == 0 {
 			return nil, errors.New("the caller does not say which protocol it wants")
 		}
-		*is, *proof = parseInstance(hello.SupportedProtos), parseProof(hello.SupportedProtos)
+		in.is, in.proof, in.note = parseInstance(hello.SupportedProtos), parseProof(hello.SupportedProtos), parseNote(hello.SupportedProtos)
+		in.overrules = slices.Contains(hello.SupportedProtos, overruleName(s.cfg.Instance.incarnation()))
 		if slices.Contains(hello.SupportedProtos, protoJoin) {
 			return conf(m.full, tls.NoClientCert, protoJoin), nil
 		}

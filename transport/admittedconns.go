@@ -69,10 +69,7 @@ func (c *peerConn) endWith(chain []*x509.Certificate, now time.Time) {
 	if len(chain) == 0 {
 		return
 	}
-	end := chain[0].NotAfter
-	for _, cert := range chain {
-		end = earlier(end, cert.NotAfter)
-	}
+	end := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
 	t := time.AfterFunc(end.Sub(now), func() { _ = c.Close() })
 	c.whenClosed(func() { t.Stop() })
 }

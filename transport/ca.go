@@ -2,6 +2,7 @@ package transport
 
 import (
 	"cmp"
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -46,12 +47,8 @@ func newCA(clusterID string, now time.Time) (certPEM, keyPEM []byte, err error) 
 	if err != nil {
 		return nil, nil, err
 	}
-	serial, err := newSerial()
-	if err != nil {
-		return nil, nil, err
-	}
 	t := &x509.Certificate{
-		SerialNumber:          serial,
+		SerialNumber:          newSerial(),
 		Subject:               pkix.Name{CommonName: "gatesync CA of " + clusterID},
 		NotBefore:             now.Add(-caBackdate),
 		NotAfter:              now.Add(caLifetime),
@@ -88,6 +85,10 @@ func NewCSR(keyPEM []byte) (csrDER []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
+	return requestFor(key)
+}
+
+func requestFor(key crypto.Signer) (csrDER []byte, err error) {
 	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 	if err != nil {
 		return nil, fmt.Errorf("make a signing request: %w", err)
@@ -162,13 +163,9 @@ func (c CA) Sign(csrDER []byte, id cluster.NodeID, name string, now time.Time) (
 		return nil, fmt.Errorf("the CA is valid from %s to %s, and the clock here says %s: set the clock right (NTP), or replace the CA (gatesync rotate-ca) before it ends",
 			ca.NotBefore.UTC().Format(time.RFC3339), ca.NotAfter.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	}
-	serial, err := newSerial()
-	if err != nil {
-		return nil, err
-	}
 	life := cmp.Or(c.Life, nodeLifetime)
 	t := &x509.Certificate{
-		SerialNumber:          serial,
+		SerialNumber:          newSerial(),
 		Subject:               pkix.Name{CommonName: name},
 		NotBefore:             now.Add(-min(nodeBackdate, life)),
 		NotAfter:              earlier(now.Add(life), ca.NotAfter),
@@ -203,12 +200,8 @@ func (c CA) CrossSign(newPEM []byte, now time.Time) (crossPEM []byte, err error)
 	if old.MaxPathLen == 0 {
 		return nil, nil
 	}
-	serial, err := newSerial()
-	if err != nil {
-		return nil, err
-	}
 	t := &x509.Certificate{
-		SerialNumber:          serial,
+		SerialNumber:          newSerial(),
 		Subject:               fresh.Subject,
 		NotBefore:             now.Add(-nodeBackdate),
 		NotAfter:              earlier(fresh.NotAfter, old.NotAfter),
@@ -258,12 +251,9 @@ func subject(c *x509.Certificate) (clusterID string, id cluster.NodeID, ok bool)
 	return "", "", false
 }
 
-func newSerial() (*big.Int, error) {
-	n, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, fmt.Errorf("make a serial number: %w", err)
-	}
-	return n.Add(n, big.NewInt(1)), nil
+func newSerial() *big.Int {
+	n, _ := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)) // never fails (crypto/rand)
+	return n.Add(n, big.NewInt(1))
 }
 
 func earlier(a, b time.Time) time.Time {
@@ -308,11 +298,7 @@ func firstCert(certPEM []byte) (*x509.Certificate, error) {
 // parseCerts reads one certificate or more.
 func parseCerts(certPEM []byte) ([]*x509.Certificate, error) {
 	var certs []*x509.Certificate
-	for {
-		var b *pem.Block
-		if b, certPEM = pem.Decode(certPEM); b == nil {
-			break
-		}
+	for b, rest := pem.Decode(certPEM); b != nil; b, rest = pem.Decode(rest) {
 		if b.Type != "CERTIFICATE" {
 			continue
 		}

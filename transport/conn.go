@@ -157,16 +157,6 @@ func hostOf(c net.Conn) string {
 	return host
 }
 
-// add adds c, and returns false if the set is closed.
-func (s *conns) add(c net.Conn) (remove func(), ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
-		return nil, false
-	}
-	return s.push(c), true
-}
-
 func (s *conns) push(c net.Conn) (remove func()) {
 	e := s.order.PushBack(c)
 	return func() {

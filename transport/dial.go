@@ -251,15 +251,10 @@ func shakeAnd(
 // handshakeError tells apart a port of another program, a broken connection and
 // this node's own refusals.
 func handshakeError(addr string, node cluster.NodeID, err error) error {
-	var (
-		wrong       *WrongClusterError
-		mismatch    *PeerMismatchError
-		fingerprint *FingerprintError
-		foreign     *NotGatesyncError
-		op          *net.OpError
-	)
+	var op *net.OpError
 	switch {
-	case errors.As(err, &wrong), errors.As(err, &mismatch), errors.As(err, &fingerprint), errors.As(err, &foreign):
+	case errors.As(err, new(*WrongClusterError)), errors.As(err, new(*PeerMismatchError)),
+		errors.As(err, new(*FingerprintError)), errors.As(err, new(*NotGatesyncError)):
 		return err
 	case errors.As(err, &op) && op.Op != "remote error", // a TLS alert
 		errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, net.ErrClosed),
@@ -281,12 +276,10 @@ func plain(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
 		return &explainedError{"no answer in time", err}
 	}
-	var call *os.SyscallError
-	if errors.As(err, &call) {
+	if call, ok := errors.AsType[*os.SyscallError](err); ok {
 		return call.Err
 	}
-	var op *net.OpError
-	if errors.As(err, &op) && op.Err != nil {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Err != nil {
 		return op.Err
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {

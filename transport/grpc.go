@@ -1,11 +1,12 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
 	"net"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -199,35 +200,27 @@ func newClient(dial func(context.Context) (*peerConn, error), translate func(err
 	)...)
 }
 
-// firstThenDial returns a dial function that returns the open connection first,
-// and dials again if it breaks.
-type firstThenDial struct {
-	mu    sync.Mutex
-	first *peerConn
-	again func(context.Context) (*peerConn, error)
-}
-
-func (f *firstThenDial) dial(ctx context.Context) (*peerConn, error) {
-	if c := f.take(); c != nil {
-		return c, nil
+// dialClient is clientOver for a connection that dial has yet to open.
+func dialClient(ctx context.Context, dial func(context.Context) (*peerConn, error)) (*grpc.ClientConn, error) {
+	c, err := dial(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return f.again(ctx)
-}
-
-func (f *firstThenDial) take() *peerConn {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	c := f.first
-	f.first = nil
-	return c
+	return clientOver(ctx, c, dial)
 }
 
 // clientOver makes a gRPC connection from an open connection and waits until it
-// is ready.
+// is ready. It dials again if that connection breaks.
 func clientOver(ctx context.Context, c *peerConn, again func(context.Context) (*peerConn, error)) (*grpc.ClientConn, error) {
 	host := platform.From(ctx) // gRPC dials with a context of its own
-	f := &firstThenDial{first: c, again: func(ctx context.Context) (*peerConn, error) { return again(platform.With(ctx, host)) }}
-	cc, err := newClient(f.dial, FromStatus, minWindow)
+	var unused atomic.Pointer[peerConn]
+	unused.Store(c)
+	cc, err := newClient(func(ctx context.Context) (*peerConn, error) {
+		if c := unused.Swap(nil); c != nil {
+			return c, nil
+		}
+		return again(platform.With(ctx, host))
+	}, FromStatus, minWindow)
 	if err != nil {
 		_ = c.Close()
 		return nil, err
@@ -236,13 +229,10 @@ func clientOver(ctx context.Context, c *peerConn, again func(context.Context) (*
 	for s := cc.GetState(); s != connectivity.Ready; s = cc.GetState() {
 		if s == connectivity.TransientFailure || !cc.WaitForStateChange(ctx, s) {
 			_ = cc.Close()
-			if c := f.take(); c != nil {
+			if c := unused.Swap(nil); c != nil {
 				_ = c.Close()
 			}
-			if err := ctx.Err(); err != nil {
-				return nil, err
-			}
-			return nil, errors.New("the connection broke right after it was made: try again")
+			return nil, cmp.Or(ctx.Err(), errors.New("the connection broke right after it was made: try again"))
 		}
 	}
 	return cc, nil

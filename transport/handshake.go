@@ -19,25 +19,21 @@ type Met struct {
 
 // Handshake is DialAs, and returns what the handshake has shown.
 func Handshake(ctx context.Context, addr string, id *Identity, clusterID string, self Instance) (Met, *grpc.ClientConn, error) {
-	d := dialer{clusterID: clusterID, identity: id, timeout: defaultHandshakeTimeout, self: self}
-	var met Met
-	first := true
-	dial := func(ctx context.Context) (*peerConn, error) {
-		begun := time.Now()
-		c, g, err := d.dial(ctx, addr, protoGRPC, "")
-		if err == nil && first {
-			first = false
-			met.Node, met.Took = c.peer, time.Since(begun)
-			met.Ahead = g.clock().Sub(begun.Add(met.Took / 2))
-			met.CertEnds = c.presented[0].NotAfter
-		}
-		return c, err
-	}
-	c, err := dial(ctx)
+	return dialer{clusterID: clusterID, identity: id, timeout: defaultHandshakeTimeout, self: self}.meet(ctx, addr)
+}
+
+func (d dialer) meet(ctx context.Context, addr string) (Met, *grpc.ClientConn, error) {
+	begun := time.Now()
+	c, g, err := d.dial(ctx, addr, protoGRPC, "")
 	if err != nil {
-		return met, nil, err
+		return Met{}, nil, err
 	}
-	cc, err := clientOver(ctx, c, dial)
+	met := Met{Node: c.peer, Took: time.Since(begun), CertEnds: c.presented[0].NotAfter}
+	met.Ahead = g.clock().Sub(begun.Add(met.Took / 2))
+	cc, err := clientOver(ctx, c, func(ctx context.Context) (*peerConn, error) {
+		c, _, err := d.dial(ctx, addr, protoGRPC, "")
+		return c, err
+	})
 	return met, cc, err
 }
 

@@ -3,7 +3,6 @@ package transport
 import (
 	"bytes"
 	"crypto"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -188,11 +187,7 @@ func (i *Identity) CSR() (csrDER []byte, err error) {
 	if !ok {
 		return nil, errors.New("this node's key cannot sign")
 	}
-	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
-	if err != nil {
-		return nil, fmt.Errorf("make a signing request: %w", err)
-	}
-	return csr, nil
+	return requestFor(key)
 }
 
 // WriteIdentity writes the files of a new identity, flushed to disk. The key
@@ -273,14 +268,13 @@ func Bundle(pems ...[]byte) ([]byte, error) {
 }
 
 // writeFile replaces a file, and creates its directory.
-func writeFile(path string, data []byte, mode os.FileMode) (err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("write %s: %w", path, err)
-		}
-	}()
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
+func writeFile(path string, data []byte, mode os.FileMode) error {
+	err := os.MkdirAll(filepath.Dir(path), 0o700)
+	if err == nil {
+		err = vfs.ReplaceFile(path, data, mode)
 	}
-	return vfs.ReplaceFile(path, data, mode)
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return nil
 }

@@ -89,10 +89,15 @@ func (i *Instances) Reached(id cluster.NodeID, term, index uint64) {
 // admit judges a caller. With verdictOK, the caller must call release when its
 // connection ends.
 func (i *Instances) admit(id cluster.NodeID, is Instance, c net.Conn) (v verdict, other string, release func()) {
+	return i.take(id, is, c.RemoteAddr().String(), c)
+}
+
+// take judges a run at an address. c is its connection if it has called, and otherwise nil.
+func (i *Instances) take(id cluster.NodeID, is Instance, addr string, c net.Conn) (v verdict, other string, release func()) {
 	i.mu.Lock()
-	v, other, fresh, cut := i.judge(id, is, c.RemoteAddr().String())
+	v, other, fresh, cut := i.judge(id, is, addr)
 	release = func() {}
-	if r := i.known[id]; v == verdictOK && r != nil && is.Nonce != "" {
+	if r := i.known[id]; v == verdictOK && r != nil && is.Nonce != "" && c != nil {
 		r.open[c] = struct{}{}
 		release = func() {
 			i.mu.Lock()
@@ -112,15 +117,7 @@ func (i *Instances) admit(id cluster.NodeID, is Instance, c net.Conn) (v verdict
 
 // met judges a member that this node has dialed.
 func (i *Instances) met(id cluster.NodeID, is Instance, addr string) (v verdict, other string) {
-	i.mu.Lock()
-	v, other, fresh, cut := i.judge(id, is, addr)
-	i.mu.Unlock()
-	for _, c := range cut {
-		_ = c.Close()
-	}
-	if fresh {
-		i.changed()
-	}
+	v, other, _ = i.take(id, is, addr, nil)
 	return v, other
 }
 

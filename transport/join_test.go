@@ -187,26 +187,6 @@ func TestHostLimit(t *testing.T) {
 	}
 }
 
-func TestRateLimit(t *testing.T) {
-	l := newRateLimit(2, 3)
-	now := time.Unix(1000, 0)
-	allowed := func(at time.Time) (n int) {
-		for l.allow(at) {
-			n++
-		}
-		return n
-	}
-	for _, c := range []struct {
-		after time.Duration
-		want  int
-	}{{0, 3}, {time.Second, 2}, {500 * time.Millisecond, 1}, {time.Hour, 3}} {
-		now = now.Add(c.after)
-		if got := allowed(now); got != c.want {
-			t.Errorf("after %s: %d allowed, want %d", c.after, got, c.want)
-		}
-	}
-}
-
 func TestTokenRoundTrip(t *testing.T) {
 	ca := newTestCA(t)
 	tok := newTestToken(t, ca)

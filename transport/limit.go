@@ -1,8 +1,11 @@
 package transport
 
 import (
+	"maps"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // The number of joins that are answered each second. One limit holds for each
@@ -19,12 +22,12 @@ const (
 // concurrent use.
 type hostLimit struct {
 	mu    sync.Mutex
-	all   *rateLimit
-	hosts map[string]*rateLimit
+	all   *rate.Limiter
+	hosts map[string]*rate.Limiter
 }
 
 func newHostLimit() *hostLimit {
-	return &hostLimit{all: newRateLimit(allJoins, allJoinBurst), hosts: map[string]*rateLimit{}}
+	return &hostLimit{all: rate.NewLimiter(allJoins, allJoinBurst), hosts: map[string]*rate.Limiter{}}
 }
 
 func (l *hostLimit) allow(host string, now time.Time) bool {
@@ -33,46 +36,14 @@ func (l *hostLimit) allow(host string, now time.Time) bool {
 	of := l.hosts[host]
 	if of == nil {
 		if len(l.hosts) >= maxLimited {
-			for h, other := range l.hosts {
-				if other.full(now) { // full again, so that it can be deleted
-					delete(l.hosts, h)
-				}
-			}
+			// A bucket that is full again can be deleted.
+			maps.DeleteFunc(l.hosts, func(_ string, other *rate.Limiter) bool { return other.TokensAt(now) >= hostJoinBurst })
 		}
 		if len(l.hosts) >= maxLimited {
 			return false
 		}
-		of = newRateLimit(hostJoins, hostJoinBurst)
+		of = rate.NewLimiter(hostJoins, hostJoinBurst)
 		l.hosts[host] = of
 	}
-	return of.allow(now) && l.all.allow(now)
-}
-
-// rateLimit is a token bucket. One goroutine at a time.
-type rateLimit struct {
-	perSecond float64
-	burst     float64
-	have      float64
-	at        time.Time
-}
-
-func newRateLimit(perSecond, burst float64) *rateLimit {
-	return &rateLimit{perSecond: perSecond, burst: burst, have: burst}
-}
-
-func (l *rateLimit) allow(now time.Time) bool {
-	if !l.at.IsZero() {
-		l.have = min(l.burst, l.have+now.Sub(l.at).Seconds()*l.perSecond)
-	}
-	l.at = now
-	if l.have < 1 {
-		return false
-	}
-	l.have--
-	return true
-}
-
-// full reports whether a bucket is in its initial state.
-func (l *rateLimit) full(now time.Time) bool {
-	return l.have+now.Sub(l.at).Seconds()*l.perSecond >= l.burst
+	return of.AllowN(now, 1) && l.all.AllowN(now, 1)
 }

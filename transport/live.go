@@ -2,41 +2,26 @@ package transport
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"sync"
 
 	"github.com/gatesync/gatesync/cluster"
 )
 
 // liveConns holds the open connections with members. Safe for concurrent use.
-type liveConns struct {
-	mu  sync.Mutex
-	all map[*peerConn]struct{}
-}
+type liveConns struct{ all sync.Map }
 
 // add stores a connection until it is closed. It must be called before the
 // connection is used.
 func (l *liveConns) add(c *peerConn) {
-	l.mu.Lock()
-	if l.all == nil {
-		l.all = map[*peerConn]struct{}{}
+	l.all.Store(c, nil)
+	c.whenClosed(func() { l.all.Delete(c) })
+}
+
+func (l *liveConns) list() (all []*peerConn) {
+	for c := range l.all.Range {
+		all = append(all, c.(*peerConn))
 	}
-	l.all[c] = struct{}{}
-	l.mu.Unlock()
-	c.whenClosed(func() { l.remove(c) })
-}
-
-func (l *liveConns) remove(c *peerConn) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.all, c)
-}
-
-func (l *liveConns) list() []*peerConn {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Collect(maps.Keys(l.all))
+	return all
 }
 
 // stands judges an open connection by the present members and CAs. It returns nil

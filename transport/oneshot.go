@@ -20,17 +20,8 @@ func DialAs(ctx context.Context, addr string, id *Identity, clusterID string, se
 }
 
 func (d dialer) open(ctx context.Context, addr string) (*grpc.ClientConn, cluster.NodeID, error) {
-	dial := func(ctx context.Context) (*peerConn, error) {
-		c, _, err := d.dial(ctx, addr, protoGRPC, "")
-		return c, err
-	}
-	c, err := dial(ctx)
-	if err != nil {
-		return nil, "", err
-	}
-	peer := c.peer
-	cc, err := clientOver(ctx, c, dial)
-	return cc, peer, err
+	met, cc, err := d.meet(ctx, addr)
+	return cc, met.Node, err
 }
 
 // DialJoin connects to a member of the cluster that has made a token. The CA that
@@ -38,12 +29,7 @@ func (d dialer) open(ctx context.Context, addr string) (*grpc.ClientConn, cluste
 // dates of certificates, because the joiner's clock may be wrong, which the
 // answer to Join shows. The caller must close the connection.
 func DialJoin(ctx context.Context, addr string, tok Token) (*grpc.ClientConn, error) {
-	dial := func(ctx context.Context) (*peerConn, error) { return dialJoin(ctx, addr, tok) }
-	c, err := dial(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return clientOver(ctx, c, dial)
+	return dialClient(ctx, func(ctx context.Context) (*peerConn, error) { return dialJoin(ctx, addr, tok) })
 }
 
 func dialJoin(ctx context.Context, addr string, tok Token) (*peerConn, error) {

@@ -3,7 +3,9 @@ package transport
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -35,10 +37,8 @@ func (s *Server) Forget(id cluster.NodeID) { s.peers.forget(id) }
 
 // connect makes one identified connection to a member.
 func (s *Server) connect(ctx context.Context, id cluster.NodeID, proto string) (*peerConn, string, error) {
-	select {
-	case <-s.stop:
+	if s.running.Err() != nil {
 		return nil, "", ErrClosed
-	default:
 	}
 	addr, ok := s.cfg.Resolve(id)
 	if !ok {
@@ -77,14 +77,9 @@ func (s *Server) DialAddr(ctx context.Context, addr string) (*grpc.ClientConn, c
 // address. It is false if the attempt was given up here, or if the member has
 // refused it.
 func elsewhere(err error) bool {
-	var (
-		unreachable *UnreachableError
-		mismatch    *PeerMismatchError
-		foreign     *NotGatesyncError
-		wrong       *WrongClusterError
-	)
 	return !errors.Is(err, context.Canceled) &&
-		(errors.As(err, &unreachable) || errors.As(err, &mismatch) || errors.As(err, &foreign) || errors.As(err, &wrong))
+		(errors.As(err, new(*UnreachableError)) || errors.As(err, new(*PeerMismatchError)) ||
+			errors.As(err, new(*NotGatesyncError)) || errors.As(err, new(*WrongClusterError)))
 }
 
 // peers holds the connections to members.
@@ -180,13 +175,10 @@ func (p *peers) forget(id cluster.NodeID) {
 	}
 }
 
-func (p *peers) known() (ids []cluster.NodeID) {
+func (p *peers) known() []cluster.NodeID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for id := range p.links {
-		ids = append(ids, id)
-	}
-	return ids
+	return slices.Collect(maps.Keys(p.links))
 }
 
 func (p *peers) close() {

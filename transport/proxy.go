@@ -48,8 +48,7 @@ func connect(ctx context.Context, addr string) (net.Conn, error) {
 		if ctx.Err() != nil {
 			err = fmt.Errorf("no answer: %w", ctx.Err())
 		}
-		var said *ProxyError
-		if errors.As(err, &said) {
+		if said, ok := errors.AsType[*ProxyError](err); ok {
 			return nil, said
 		}
 		return nil, &ProxyError{Proxy: proxyName(proxy), Addr: addr, Err: plain(err)}
@@ -126,8 +125,7 @@ func askTunnel(c net.Conn, proxy *url.URL, addr string) error {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return errors.New("it closed the connection without an answer")
 		}
-		var op net.Error
-		if errors.As(err, &op) {
+		if errors.As(err, new(net.Error)) {
 			return err
 		}
 		return errors.New("its answer is not HTTP: is it an HTTP proxy?")

@@ -43,7 +43,7 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 
 // deliver passes an accepted connection to Raft.
 func (l *streamLayer) deliver(ctx context.Context, c *peerConn) {
-	remove, ok := l.open.add(c.NetConn())
+	remove, ok := l.open.addEvicting(c.NetConn())
 	if !ok {
 		_ = c.Close()
 		return

@@ -43,12 +43,8 @@ func foreignCert(t *testing.T, ca testCA, name string) Files {
 	if err != nil {
 		t.Fatal(err)
 	}
-	serial, err := newSerial()
-	if err != nil {
-		t.Fatal(err)
-	}
 	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
+		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}, caCert, key.Public().(*ecdsa.PublicKey), caKey)

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -41,9 +42,7 @@ type refusalCount struct {
 
 // NewRefusals logs to log; nil: nowhere.
 func NewRefusals(logger *slog.Logger) *Refusals {
-	if logger == nil {
-		logger = slog.New(slog.DiscardHandler)
-	}
+	logger = cmp.Or(logger, slog.New(slog.DiscardHandler))
 	return &Refusals{logger: logger, now: time.Now, known: map[refusalKey]*refusalCount{}}
 }
 
@@ -67,7 +66,7 @@ func (r *Refusals) due(key refusalKey) (times int) {
 	c := r.known[key]
 	if c == nil {
 		if len(r.known) >= maxRefusals {
-			r.forgetOld(now)
+			maps.DeleteFunc(r.known, func(_ refusalKey, c *refusalCount) bool { return now.Sub(c.told) >= refusalLogInterval })
 		}
 		if len(r.known) >= maxRefusals {
 			key = refusalKey{peer: "many others", kind: key.kind} // one for each kind
@@ -83,10 +82,6 @@ func (r *Refusals) due(key refusalKey) (times int) {
 	}
 	times, c.untold, c.told = c.untold, 0, now
 	return times
-}
-
-func (r *Refusals) forgetOld(now time.Time) {
-	maps.DeleteFunc(r.known, func(k refusalKey, c *refusalCount) bool { return now.Sub(c.told) >= refusalLogInterval })
 }
 
 // refusalRecorder records each call that failed through a mistake of the caller. It

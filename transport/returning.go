@@ -21,12 +21,7 @@ import (
 // DialReturn connects to the services for joiners, at a member of this node's own cluster. The
 // caller must close the connection.
 func (s *Server) DialReturn(ctx context.Context, addr string) (*grpc.ClientConn, error) {
-	dial := func(ctx context.Context) (*peerConn, error) { return s.dialReturn(ctx, addr) }
-	c, err := dial(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return clientOver(ctx, c, dial)
+	return dialClient(ctx, func(ctx context.Context) (*peerConn, error) { return s.dialReturn(ctx, addr) })
 }
 
 func (s *Server) dialReturn(ctx context.Context, addr string) (*peerConn, error) {

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // Config holds the settings and the dependencies of a Server.
@@ -94,11 +96,11 @@ type Server struct {
 	peers    peers
 	live     liveConns // of members, in both directions
 
-	stop     chan struct{}
-	stopOnce sync.Once
-	wg       sync.WaitGroup // Run and everything it starts
-	mu       sync.Mutex     // guards wg.Add against Close's Wait
-	stopped  bool
+	running context.Context // until halt
+	halt    context.CancelFunc
+	wg      sync.WaitGroup // Run and everything it starts
+	mu      sync.Mutex     // guards wg.Add against Close's Wait
+	stopped bool
 }
 
 // Listen opens the port. Nothing is accepted before Run; Dial and Raft().Dial
@@ -122,9 +124,7 @@ func Listen(cfg Config) (*Server, error) {
 	if cfg.Failed == nil {
 		cfg.Failed = func(cluster.NodeID, string) {}
 	}
-	if cfg.Log == nil {
-		cfg.Log = slog.New(slog.DiscardHandler)
-	}
+	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
@@ -147,8 +147,8 @@ func Listen(cfg Config) (*Server, error) {
 		members: newMemberServer(cfg.Member, refusals, windowFor(cfg.MemoryBudget)), joins: newJoinServer(),
 		toGRPC: newHandoff(l.Addr()), toJoin: newHandoff(l.Addr()),
 		pending: &conns{max: cfg.MaxHandshakes}, joiners: &conns{max: cfg.MaxJoins, spare: isJoining},
-		stop: make(chan struct{}),
 	}
+	s.running, s.halt = context.WithCancel(context.Background())
 	s.raft = newStreamLayer(s)
 	s.peers.open = s.openPeer
 	return s, nil
@@ -189,7 +189,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.spawn(func() { _ = s.members.Serve(s.toGRPC) })
 	s.spawn(func() { _ = s.joins.Serve(s.toJoin) })
 	pulse.Idle(ctx)
-	<-s.stop
+	<-s.running.Done()
 	s.shut()
 	return <-accepted
 }
@@ -205,8 +205,6 @@ func (s *Server) Close() error {
 	s.wg.Wait()
 	return nil
 }
-
-func (s *Server) halt() { s.stopOnce.Do(func() { close(s.stop) }) }
 
 // shut closes everything that blocks. It may be called more than once.
 func (s *Server) shut() {
@@ -249,10 +247,8 @@ func (s *Server) accept() error {
 	for {
 		c, err := s.listener.Accept()
 		if err != nil {
-			select {
-			case <-s.stop:
+			if s.running.Err() != nil {
 				return nil
-			default:
 			}
 			if errors.Is(err, net.ErrClosed) {
 				return fmt.Errorf("listen on %s: %w", s.cfg.Listen, err)
@@ -261,9 +257,7 @@ func (s *Server) accept() error {
 			// Both pass.
 			delay := retry.Next()
 			s.cfg.Log.Warn("cannot accept a connection, trying again", "error", err, "in", delay)
-			select {
-			case <-time.After(jitter(delay)):
-			case <-s.stop:
+			if wait.For(s.running, jitter(delay)) != nil {
 				return nil
 			}
 			continue

@@ -124,8 +124,7 @@ func info(reason string, meta map[string]string) *errdetails.ErrorInfo {
 // FromStatus turns the error of a call into a *RemoteError, in which errors.Is
 // and errors.As find the original error. Other errors stay unchanged.
 func FromStatus(err error) error {
-	var remote *RemoteError
-	if err == nil || errors.Is(err, io.EOF) || errors.As(err, &remote) {
+	if err == nil || errors.Is(err, io.EOF) || errors.As(err, new(*RemoteError)) {
 		return err
 	}
 	s, ok := status.FromError(err)

@@ -82,11 +82,3 @@ func refusal(refused []manifest.Refusal) error {
 		return fmt.Errorf("%s: %s", name, r.Reason)
 	}
 }
-
-func pathsOf(edits []Edit) []manifest.Path {
-	paths := make([]manifest.Path, len(edits))
-	for i, e := range edits {
-		paths[i] = e.Path
-	}
-	return paths
-}

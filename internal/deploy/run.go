@@ -10,6 +10,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -168,11 +169,13 @@ func (d *Deployer) finishAbort(ctx context.Context, r Record) error {
 		case !first:
 			return stillDiffers(edits[0])
 		}
+		var paths []manifest.Path
 		for _, e := range edits {
 			d.putBack[e.Path] = true
+			paths = append(paths, e.Path)
 		}
 		settling, cancel := context.WithTimeout(ctx, settleTimeout)
-		_ = d.tree().PutBack(settling, pathsOf(edits)) // the next comparison shows what is left
+		_ = d.tree().PutBack(settling, paths) // the next comparison shows what is left
 		cancel()
 	}
 }

@@ -66,8 +66,7 @@ func post(ctx context.Context, address string, body []byte) error {
 	}
 	res, err := client.Do(req)
 	if err != nil {
-		var withURL *url.Error
-		if errors.As(err, &withURL) {
+		if withURL, ok := errors.AsType[*url.Error](err); ok {
 			err = withURL.Err
 		}
 		hide := strings.NewReplacer(req.URL.Hostname(), "HOST") // some services have the secret in the host name

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -85,10 +86,8 @@ func (s *sender) round(ctx context.Context, settings Settings, interval time.Dur
 	}
 	req := Request{From: *self, For: claimTime(interval)}
 	replies := s.pollAll(ctx, v.Others, req)
-	for _, r := range replies {
-		if r.Best.outranks(self) || r.Sending {
-			return
-		}
+	if slices.ContainsFunc(replies, func(r reply) bool { return r.Best.outranks(self) || r.Sending }) {
+		return
 	}
 	seen := observe(v, replies)
 	s.mu.Lock()

@@ -75,8 +75,7 @@ func (m *Mover) inspect(dir string, gate *vfs.Gate, tree *manifest.Manifest) (de
 		return destination{}, err
 	}
 	d, err := vfs.Pass(gate, "inspect", func() (destination, error) { return m.inspectFiles(dir, tree) }, nil)
-	var refused *RefusedError
-	if err != nil && !errors.As(err, &refused) {
+	if err != nil && !errors.As(err, new(*RefusedError)) {
 		err = refuse("%s cannot be used: %v", dir, err)
 	}
 	return d, err

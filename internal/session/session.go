@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/subtle"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -57,12 +58,7 @@ func (s *Store) Issue(user string, duration time.Duration) Link {
 	defer s.mu.Unlock()
 	s.dropExpired()
 	if len(s.entries) >= maxEntries {
-		var first entry
-		for _, e := range s.entries {
-			if first.ID == "" || e.Expires.Before(first.Expires) {
-				first = e
-			}
-		}
+		first := slices.MinFunc(slices.Collect(maps.Values(s.entries)), func(a, b entry) int { return a.Expires.Compare(b.Expires) })
 		delete(s.entries, first.ID)
 	}
 	l := Link{ID: rand.Text(), Code: rand.Text(), Expires: s.now().Add(LinkTimeout)}

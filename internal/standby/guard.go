@@ -233,9 +233,7 @@ func (g *Guard) publish(in Input, tree TreeFacts) {
 		s.Why, s.Since = in.Health.String(), in.Now.Add(-g.state.Failing)
 	}
 	for _, trouble := range g.trouble {
-		if trouble != "" {
-			s.Trouble = trouble
-		}
+		s.Trouble = cmp.Or(trouble, s.Trouble)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -55,8 +55,7 @@ func (s *localService) Backup(_ *pb.BackupRequest, stream grpc.ServerStreamingSe
 	}
 	by := &pb.BackupHeader{Node: s.cfg.Name, Version: s.cfg.Version, TimeNs: time.Now().UnixNano(), Rules: s.backupRules()}
 	_, err := backup.Write(ctx, export.Chunks(send), by, s.cfg.Log.Freeze(), s.cfg.Blobs)
-	var lack *backup.LackError
-	if errors.As(err, &lack) {
+	if lack, ok := errors.AsType[*backup.LackError](err); ok {
 		return status.Errorf(codes.FailedPrecondition, "%v: this node has not fetched it yet, or its store was damaged. Try again in a moment, or make the backup on another member", lack)
 	}
 	return err

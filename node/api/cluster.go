@@ -128,8 +128,7 @@ func (s *clusterService) Propose(ctx context.Context, req *pb.ProposeRequest) (*
 // apply commits a command that its author may propose, if this node leads.
 func (s *clusterService) apply(ctx context.Context, cmd *pb.Command) (*pb.ProposeResponse, error) {
 	out, index, err := s.cfg.Log.ApplyLocal(ctx, cmd)
-	var large *raftstore.TooLargeError
-	if errors.As(err, &large) {
+	if errors.As(err, new(*raftstore.TooLargeError)) {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	if err != nil {

@@ -186,17 +186,15 @@ func (s *joinServer) admittedBefore(ctx context.Context, req *pb.JoinRequest, na
 	if err := s.cfg.Log.CheckToken(req.GetTokenId(), transport.SecretDigest(req.GetSecret()), req.GetNodeId()); err != nil {
 		return false, status.Error(codes.PermissionDenied, tokenAdvice(err))
 	}
-	for _, m := range s.cfg.Log.Members() {
-		if string(m.ID) != req.GetNodeId() {
-			continue
-		}
-		if len(req.GetCsrDer()) == 0 || m.Name != name { // plausible has compared the key with the id
-			return false, status.Errorf(codes.PermissionDenied,
-				"an earlier join has made this node the member %s: run `gatesync remove %[1]s` on a member, then join with a new token", m.Name)
-		}
-		return m.Role == cluster.Follower, nil
+	m, ok := memberByID(s.cfg.Log.Members(), req.GetNodeId())
+	if !ok {
+		return false, cluster.ErrNotMember
 	}
-	return false, cluster.ErrNotMember
+	if len(req.GetCsrDer()) == 0 || m.Name != name { // plausible has compared the key with the id
+		return false, status.Errorf(codes.PermissionDenied,
+			"an earlier join has made this node the member %s: run `gatesync remove %[1]s` on a member, then join with a new token", m.Name)
+	}
+	return m.Role == cluster.Follower, nil
 }
 
 // follower reports whether a joining node becomes an observer. It does if it asks for that,

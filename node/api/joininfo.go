@@ -43,17 +43,10 @@ type joinInfoServer struct {
 func NewJoinInfo(cfg JoinInfoConfig) pb.JoinInfoServer { return &joinInfoServer{cfg: cfg} }
 
 // Describe returns the trees, and the names and addresses of the members.
-func (s *joinInfoServer) Describe(ctx context.Context, req *pb.DescribeRequest) (*pb.DescribeResponse, error) {
+func (s *joinInfoServer) Describe(ctx context.Context, req *pb.DescribeRequest) (_ *pb.DescribeResponse, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	res, err := s.describe(ctx, req)
-	if err != nil {
-		s.cfg.Refusals.Note(remoteHost(ctx), "join", err)
-	}
-	return res, err
-}
-
-func (s *joinInfoServer) describe(ctx context.Context, req *pb.DescribeRequest) (*pb.DescribeResponse, error) {
+	defer func() { noteRefusal(ctx, s.cfg.Refusals, err) }()
 	node := ""
 	if csr := req.GetCsrDer(); len(csr) > 0 {
 		id, err := transport.IDOfKey(csr)
@@ -92,4 +85,10 @@ func (s *joinInfoServer) describe(ctx context.Context, req *pb.DescribeRequest) 
 		}
 	}
 	return res, nil
+}
+
+func noteRefusal(ctx context.Context, refusals *transport.Refusals, err error) {
+	if err != nil {
+		refusals.Note(remoteHost(ctx), "join", err)
+	}
 }

@@ -40,17 +40,10 @@ func NewJoinSecret(log secretLog, identity *transport.Identity, refusals *transp
 }
 
 // RedeemSecret returns a token for one node, and proves that the cluster has the secret.
-func (s *joinSecretServer) RedeemSecret(ctx context.Context, req *pb.RedeemSecretRequest) (*pb.RedeemSecretResponse, error) {
+func (s *joinSecretServer) RedeemSecret(ctx context.Context, req *pb.RedeemSecretRequest) (_ *pb.RedeemSecretResponse, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	res, err := s.redeem(ctx, req.GetProof())
-	if err != nil {
-		s.refusals.Note(remoteHost(ctx), "join", err)
-	}
-	return res, err
-}
-
-func (s *joinSecretServer) redeem(ctx context.Context, proof []byte) (*pb.RedeemSecretResponse, error) {
+	defer func() { noteRefusal(ctx, s.refusals, err) }()
 	binding, err := transport.SessionBinding(ctx)
 	if err != nil {
 		return nil, err
@@ -59,7 +52,7 @@ func (s *joinSecretServer) redeem(ctx context.Context, proof []byte) (*pb.Redeem
 	if err := s.log.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("this member cannot check the secret now; try again in a moment: %w", cluster.ErrNoQuorum)
 	}
-	v, err := s.verifierOf(binding, proof)
+	v, err := s.verifierOf(binding, req.GetProof())
 	if err != nil {
 		return nil, err
 	}

@@ -97,10 +97,8 @@ func (s *localService) TransferLeader(ctx context.Context, req *pb.TransferLeade
 	for {
 		now, ok := s.cfg.Log.Leader()
 		if ok && (now == to || to == "" && now != old) {
-			for _, m := range s.cfg.Log.Members() {
-				if m.ID == now {
-					return &pb.TransferLeaderResponse{Id: string(now), Name: m.Name}, nil
-				}
+			if m, ok := memberByID(s.cfg.Log.Members(), string(now)); ok {
+				return &pb.TransferLeaderResponse{Id: string(now), Name: m.Name}, nil
 			}
 		}
 		select {
@@ -126,6 +124,13 @@ func (s *localService) memberCalled(ctx context.Context, node string) (cluster.M
 		return members[i], nil
 	}
 	return cluster.Member{}, s.noMember(node)
+}
+
+func memberByID(members []cluster.Member, id string) (cluster.Member, bool) {
+	if i := slices.IndexFunc(members, func(m cluster.Member) bool { return string(m.ID) == id }); i >= 0 {
+		return members[i], true
+	}
+	return cluster.Member{}, false
 }
 
 func (s *localService) noMember(called string) error {
@@ -169,8 +174,7 @@ func (s *localService) askOnce(ctx context.Context, call func(context.Context, p
 
 // passing reports whether an error may be gone in a moment.
 func passing(err error) bool {
-	var notLeader *cluster.NotLeaderError
-	if errors.As(err, &notLeader) || errors.Is(err, cluster.ErrNoQuorum) {
+	if errors.As(err, new(*cluster.NotLeaderError)) || errors.Is(err, cluster.ErrNoQuorum) {
 		return true
 	}
 	switch status.Code(err) {

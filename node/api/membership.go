@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -69,13 +70,8 @@ func demoteFirst(all []leader.Standing, id cluster.NodeID) bool {
 	if err != nil || m.Role == cluster.Follower {
 		return false
 	}
-	alive := 0
-	for _, o := range others {
-		if o.Alive {
-			alive++
-		}
-	}
-	return m.Role != cluster.Voter || alive >= machine.Majority(len(others))
+	alive := slices.DeleteFunc(slices.Clone(others), func(o leader.Standing) bool { return !o.Alive })
+	return m.Role != cluster.Voter || len(alive) >= machine.Majority(len(others))
 }
 
 // takeVote makes a member a non-voter. It records the role in the log first, so that no leader
@@ -168,8 +164,7 @@ func (s *clusterService) commit(ctx context.Context, cmd *pb.Command) error {
 // retriable marks a failure of Raft whose outcome is unknown, so that the caller tries
 // again.
 func retriable(err error) error {
-	var notLeader *cluster.NotLeaderError
-	if err == nil || errors.As(err, &notLeader) || errors.Is(err, cluster.ErrNoQuorum) {
+	if err == nil || errors.As(err, new(*cluster.NotLeaderError)) || errors.Is(err, cluster.ErrNoQuorum) {
 		return err
 	}
 	return status.Error(codes.Unavailable, err.Error())
@@ -280,10 +275,8 @@ func mayVote(all []leader.Standing, id cluster.NodeID, force bool) error {
 // voter.
 func mayLead(all []leader.Standing, id, self cluster.NodeID) error {
 	if id == "" {
-		for _, m := range all {
-			if m.ID != self && m.Role == cluster.Voter && m.Alive {
-				return nil
-			}
+		if slices.ContainsFunc(all, func(m leader.Standing) bool { return m.ID != self && m.Role == cluster.Voter && m.Alive }) {
+			return nil
 		}
 		return temporaryError{refused("no other voter is alive that could lead instead")}
 	}

@@ -29,12 +29,11 @@ const nonceTimeout = 3 * time.Second
 type nonceChecker struct {
 	trees func() []config.Tree
 
-	mu   sync.Mutex
-	busy map[string]bool
+	busy sync.Map // has the names of the trees in which a look runs
 }
 
 func newNonceChecker(fixed []config.Tree, current func() []config.Tree) *nonceChecker {
-	return &nonceChecker{trees: func() []config.Tree { return currentTrees(fixed, current) }, busy: map[string]bool{}}
+	return &nonceChecker{trees: func() []config.Tree { return currentTrees(fixed, current) }}
 }
 
 // currentTrees returns the result of current, or fixed if current is nil.
@@ -66,7 +65,7 @@ func (s *nonceChecker) ask(ctx context.Context, req *pb.SeesRequest) *pb.SeesRes
 		res.Error = "this version does not know such a name"
 		return res
 	}
-	if !s.begin(req.GetTree()) {
+	if _, busy := s.busy.LoadOrStore(req.GetTree(), true); busy {
 		res.Error = "an earlier lookup in its directory still hangs"
 		return res
 	}
@@ -75,7 +74,7 @@ func (s *nonceChecker) ask(ctx context.Context, req *pb.SeesRequest) *pb.SeesRes
 	ch := make(chan error, 1)
 	go func() {
 		err := look(trees[i].Path, req.GetNonce())
-		s.end(req.GetTree())
+		s.busy.Delete(req.GetTree())
 		ch <- err
 	}()
 	select {
@@ -87,20 +86,6 @@ func (s *nonceChecker) ask(ctx context.Context, req *pb.SeesRequest) *pb.SeesRes
 		res.Error = fmt.Sprintf("its directory does not answer within %s", nonceTimeout)
 	}
 	return res
-}
-
-func (s *nonceChecker) begin(tree string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	free := !s.busy[tree]
-	s.busy[tree] = true
-	return free
-}
-
-func (s *nonceChecker) end(tree string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.busy, tree)
 }
 
 // look opens the directory again each time, because NFS then asks the server.

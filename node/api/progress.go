@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"sync"
 
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
@@ -21,16 +22,15 @@ func progressOf(ctx context.Context) *pb.Progress {
 // caller has to call the returned function, which waits for the last send.
 func sendProgress(ctx context.Context, send func(*pb.Progress)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var sending sync.WaitGroup
+	sending.Go(func() {
 		if wait.For(ctx, progressInterval) == nil { // a short job sends no progress
 			periodic.Every(ctx, progressInterval, func() { send(progressOf(ctx)) })
 		}
-	}()
+	})
 	return func() {
 		cancel()
-		<-done
+		sending.Wait()
 	}
 }
 

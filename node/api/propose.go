@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,13 +106,11 @@ func (p *proposal) receive(ctx context.Context) error {
 			return err
 		}
 	}
-	switch {
-	case len(p.changes) == 0 && !p.header.GetUnchecked():
+	if len(p.changes) == 0 && !p.header.GetUnchecked() {
 		return badProposal("a proposal without changes")
-	case len(p.unsent) > 0:
-		for i := range p.unsent {
-			return badProposal("%s: it has neither content nor a digest", p.changes[i].Path)
-		}
+	}
+	for i := range p.unsent {
+		return badProposal("%s: it has neither content nor a digest", p.changes[i].Path)
 	}
 	return p.haveContent(ctx)
 }
@@ -172,9 +171,7 @@ func (p *proposal) entry(path manifest.Path, m *pb.Entry) (manifest.Entry, error
 	}
 	e = e.WithAccounts(manifest.Account(m.GetOwner()), manifest.Account(m.GetGroup()))
 	e.ACLMask, e.Touches = uint8(m.GetAclMask()), uint16(m.GetTouches())
-	if e.MTime == 0 {
-		e.MTime = time.Now().UnixNano()
-	}
+	e.MTime = cmp.Or(e.MTime, time.Now().UnixNano())
 	if !e.HasContent() {
 		return p.fit(path, e)
 	}
@@ -211,8 +208,8 @@ func (p *proposal) takeContent(first *pb.ProposalContent) error {
 	e := &p.changes[i].New
 	r := &contentReader{stream: p.stream, change: first.GetChange(), next: first}
 	ref, err := p.of.cfg.Blobs.Put(r)
-	if err == nil {
-		err = r.drained()
+	if err == nil && (len(r.next.GetData()) > 0 || !r.next.GetEnd()) {
+		err = errors.New("content was left over")
 	}
 	if err != nil {
 		return fmt.Errorf("store the content of %s: %w", p.changes[i].Path, err)
@@ -258,14 +255,6 @@ func (r *contentReader) Read(b []byte) (int, error) {
 	n := copy(b, r.next.Data)
 	r.next.Data = r.next.Data[n:]
 	return n, nil
-}
-
-// drained makes sure that the store has read all there was.
-func (r *contentReader) drained() error {
-	if len(r.next.GetData()) > 0 || !r.next.GetEnd() {
-		return errors.New("content was left over")
-	}
-	return nil
 }
 
 // haveContent fetches content that the proposal names only by its digest.
@@ -351,10 +340,7 @@ func (p *proposal) commit(ctx context.Context) (manifest.Result, error) {
 		res, err := p.of.cfg.Proposals.Propose(ctx, set)
 		view, _ := p.of.cfg.Log.View(set.Tree)
 		res.StepByStep = set.Rollout != nil || view.Rollout != nil
-		if !isCode(err, machine.CodeReceipts) {
-			return res, err
-		}
-		if wait.For(ctx, firstReceiptDelay) != nil {
+		if !isCode(err, machine.CodeReceipts) || wait.For(ctx, firstReceiptDelay) != nil {
 			return res, err
 		}
 	}
@@ -385,13 +371,11 @@ func (p *proposal) spread(ctx context.Context, refs []manifest.BlobRef) ([]manif
 		if err == nil {
 			return receipts, nil
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, retry.Next()) != nil {
 			if !p.of.cfg.Log.Quorum() {
 				err = fmt.Errorf("%w (%w)", cluster.ErrNoQuorum, err)
 			}
 			return nil, fmt.Errorf("the content was not replicated to a majority in time: %w", err)
-		case <-time.After(retry.Next()):
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/export"
+	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -57,10 +58,8 @@ type treeSender struct {
 
 // ignored returns a function that reports whether this node's tree ignores a path.
 func (s *localService) ignored(tree string) func(manifest.Path, manifest.Node) bool {
-	for _, t := range s.cfg.Trees.All() {
-		if t.Config.Name == tree {
-			return func(p manifest.Path, n manifest.Node) bool { return t.Syncer.Worktree().Ignores(p, n.Entry.IsDir()) }
-		}
+	if t, ok := trees.Find(s.cfg.Trees.All(), tree); ok {
+		return func(p manifest.Path, n manifest.Node) bool { return t.Syncer.Worktree().Ignores(p, n.Entry.IsDir()) }
 	}
 	return nil
 }

@@ -109,17 +109,15 @@ func (s *clusterService) CheckSilent(ctx context.Context, req *pb.CheckSilentReq
 	if err := s.leads(ctx); err != nil {
 		return nil, err
 	}
-	for _, m := range s.cfg.Log.Members() {
-		if string(m.ID) != req.GetId() {
-			continue
-		}
-		res, err := checkSilent(ctx, s.cfg.Peers, m, time.Duration(req.GetMinSilenceNs()), s.cfg.Now)
-		if err != nil {
-			return nil, err
-		}
-		return res, s.isLeader() // a leader that was cut off meanwhile hears no member
+	m, ok := memberByID(s.cfg.Log.Members(), req.GetId())
+	if !ok {
+		return nil, status.Errorf(codes.NotFound, "%s is not a member", cluster.Excerpt(req.GetId()))
 	}
-	return nil, status.Errorf(codes.NotFound, "%s is not a member", cluster.Excerpt(req.GetId()))
+	res, err := checkSilent(ctx, s.cfg.Peers, m, time.Duration(req.GetMinSilenceNs()), s.cfg.Now)
+	if err != nil {
+		return nil, err
+	}
+	return res, s.isLeader() // a leader that was cut off meanwhile hears no member
 }
 
 // checkSilent calls a member from this node.
@@ -158,10 +156,7 @@ func (s *joinServer) newMember(req *pb.JoinRequest, predecessor *cluster.Member)
 	if predecessor != nil && mayRename {
 		m.Name = predecessor.Name
 	}
-	for _, admitted := range s.cfg.Log.Members() {
-		if string(admitted.ID) != m.GetId() {
-			continue
-		}
+	if admitted, ok := memberByID(s.cfg.Log.Members(), m.GetId()); ok {
 		m.Follower = admitted.Role == cluster.Follower // the first answer was lost, and this one must say the same
 		if mayRename {
 			m.Name = admitted.Name

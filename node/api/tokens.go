@@ -37,10 +37,8 @@ func (s *localService) Tokens(ctx context.Context, _ *pb.TokensRequest) (*pb.Tok
 	for _, t := range s.cfg.Log.Tokens() {
 		open := &pb.OpenToken{Id: t.ID, ExpiresNs: t.Expires, Uses: uint32(t.Uses), UsedBy: t.UsedBy}
 		for i, id := range t.UsedBy {
-			for _, m := range s.cfg.Log.Members() {
-				if string(m.ID) == id {
-					open.UsedBy[i] = m.Name
-				}
+			if m, ok := memberByID(s.cfg.Log.Members(), id); ok {
+				open.UsedBy[i] = m.Name
 			}
 		}
 		res.Tokens = append(res.Tokens, open)

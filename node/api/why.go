@@ -123,10 +123,8 @@ func (s *localService) Why(ctx context.Context, req *pb.WhyRequest) (*pb.WhyResp
 	committed, _ := view.Manifest.Get(p)
 	members := s.cfg.Log.Members()
 	author := committed.Author
-	for _, m := range members {
-		if string(m.ID) == committed.Author {
-			author = m.Name
-		}
+	if m, ok := memberByID(members, author); ok {
+		author = m.Name
 	}
 	report := why.NewReport(tree, p, committed, author)
 	onlySelf := s.askedByMember(ctx)

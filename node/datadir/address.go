@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -84,12 +85,7 @@ func firstAddress() (string, error) {
 		if ip.IP.To4() != nil {
 			return ip.IP.String(), nil
 		}
-		if found == "" {
-			found = ip.IP.String()
-		}
+		found = cmp.Or(found, ip.IP.String())
 	}
-	if found == "" {
-		return "127.0.0.1", nil // on a machine without a network, the cluster has one node
-	}
-	return found, nil
+	return cmp.Or(found, "127.0.0.1"), nil // on a machine without a network, the cluster has one node
 }

@@ -2,6 +2,7 @@ package halt
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -117,10 +118,7 @@ func (d *Divergence) judge() verdict {
 		if !alive || len(theirs.GetDigest()) == 0 { // an older version sends none
 			continue
 		}
-		v := before[m.ID]
-		if v == nil {
-			v = &voterDigests{}
-		}
+		v := cmp.Or(before[m.ID], &voterDigests{})
 		d.voters[m.ID] = v
 		v.compare(theirs, d.Log)
 		t.others = append(t.others, comparison{
@@ -138,9 +136,7 @@ func (v *voterDigests) compare(newest *pb.StateCheck, log *raftstore.Store) {
 			continue
 		}
 		if theirs.GetIndex() > log.Checkpoint().Index {
-			if v.pending == nil {
-				v.pending = theirs
-			}
+			v.pending = cmp.Or(v.pending, theirs)
 			continue
 		}
 		v.pending = nil

@@ -102,8 +102,7 @@ func (l *IncarnationGuard) proofBy(a machine.Authorities, in cluster.Incarnation
 // Refused takes the error with which a member refused this node. The member repeats it with
 // each connection.
 func (l *IncarnationGuard) Refused(err error) {
-	var other *transport.IncarnationError
-	if errors.As(err, &other) && !other.Yield() {
+	if other, ok := errors.AsType[*transport.IncarnationError](err); ok && !other.Yield() {
 		if other.Newer() {
 			l.Doubt(other.Node, err)
 		}
@@ -171,17 +170,13 @@ func (l *IncarnationGuard) believed(err error) error {
 
 // speaker returns the member that refused this node.
 func speaker(err error) cluster.NodeID {
-	var (
-		life *transport.IncarnationError
-		twin *transport.TwinError
-		back *transport.WentBackError
-	)
-	switch {
-	case errors.As(err, &life):
+	if life, ok := errors.AsType[*transport.IncarnationError](err); ok {
 		return life.Node
-	case errors.As(err, &twin):
+	}
+	if twin, ok := errors.AsType[*transport.TwinError](err); ok {
 		return twin.Node
-	case errors.As(err, &back):
+	}
+	if back, ok := errors.AsType[*transport.WentBackError](err); ok {
 		return back.Node
 	}
 	return ""

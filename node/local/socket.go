@@ -172,13 +172,11 @@ func hung(ctx context.Context, dir string, err error) error {
 		return err // the daemon answered, or the caller gave up
 	}
 	conn, again := Dial(ctx, dir)
-	var silent *HungError
-	if errors.As(again, &silent) {
+	if silent, ok := errors.AsType[*HungError](again); ok {
 		silent.Begun = true
 		return silent
 	}
-	var gone *NotRunningError
-	if errors.As(again, &gone) {
+	if errors.As(again, new(*NotRunningError)) {
 		return &EndedError{DataDir: dir, Cause: err}
 	}
 	if again == nil {

@@ -70,8 +70,7 @@ func (f *Forwarder) Pass(ctx context.Context, leader cluster.NodeID, req *pb.Pro
 	}
 	out, index, perr := f.ask(ctx, parent, onward)
 	if perr == nil {
-		until := time.Now().Add(detourTTL)
-		f.detour.Store(&until)
+		f.detour.Store(new(time.Now().Add(detourTTL)))
 		return out, index, nil
 	}
 	return nil, 0, cluster.OutcomeUnknown(perr) // the first attempt may have got through

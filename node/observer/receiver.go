@@ -122,8 +122,7 @@ func (f *Receiver) round(ctx context.Context) {
 	err := f.attach(ctx, id)
 	was := f.lost(err)
 	how, instead := endUnreachable, []cluster.NodeID(nil)
-	var end *endedError
-	if errors.As(err, &end) {
+	if end, ok := errors.AsType[*endedError](err); ok {
 		how, instead = end.how, end.instead
 		if how == endNoFollower {
 			f.NotAnObserver()
@@ -284,6 +283,7 @@ type parentSession struct {
 func (in *parentSession) close() {
 	if in.spool != nil {
 		_ = in.spool.Close()
+		in.spool = nil
 	}
 }
 
@@ -316,7 +316,6 @@ func (in *parentSession) take(ctx context.Context, m *pb.FollowResponse) error {
 func (in *parentSession) snapshot(ctx context.Context, m *pb.FollowResponse) error {
 	if s := m.GetSnapshot(); s != nil {
 		in.close()
-		in.spool = nil
 		servers, err := raftstore.DecodeSnapshotConfiguration(s.GetConfiguration())
 		if err != nil {
 			return err
@@ -343,7 +342,6 @@ func (in *parentSession) snapshot(ctx context.Context, m *pb.FollowResponse) err
 	}
 	err := in.spool.Install(ctx, in.told)
 	in.close()
-	in.spool = nil
 	if err != nil {
 		return err
 	}

@@ -122,12 +122,17 @@ func makeIdentity(cfg config.Config, made Made) (caPEM, caKey []byte, err error)
 	if caPEM, caKey, err = transport.NewCA(made.Cluster); err != nil {
 		return nil, nil, err
 	}
+	return caPEM, caKey, issueIdentity(cfg, made, caPEM, caKey)
+}
+
+// issueIdentity writes a new key and its certificate for this node.
+func issueIdentity(cfg config.Config, made Made, caPEM, caKey []byte) error {
 	ca := transport.CA{ClusterID: made.Cluster, Cert: caPEM, Key: caKey, Life: cfg.TLS.Lifetime.Std()}
 	cert, key, err := ca.Issue(made.Node, cfg.Name, time.Now())
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	return caPEM, caKey, transport.WriteIdentity(datadir.IdentityFiles(cfg), caPEM, cert, key)
+	return transport.WriteIdentity(datadir.IdentityFiles(cfg), caPEM, cert, key)
 }
 
 // storeID makes the blob store and returns its id.

@@ -55,6 +55,13 @@ type JoinOptions struct {
 	Now        func() time.Time // nil: time.Now
 }
 
+func (o JoinOptions) now() time.Time {
+	if o.Now != nil {
+		return o.Now()
+	}
+	return time.Now()
+}
+
 // Join makes a new node in cfg.DataDir a member of an existing cluster.
 func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err error) {
 	made, err = joinOnce(ctx, cfg, o)
@@ -101,10 +108,6 @@ func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made,
 	if err != nil {
 		return made, err
 	}
-	now := time.Now
-	if o.Now != nil {
-		now = o.Now
-	}
 	req, err := joinRequest(cfg, tok, j, addr, clusters, o)
 	if err != nil {
 		return made, err
@@ -135,7 +138,7 @@ func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made,
 	if o.Again {
 		old, _ := d.ReadNode() // if it is damaged, `gatesync doctor` asks for the role
 		cfg.GatewayRole = old.GatewayRole
-		if err := d.Retire(now()); err != nil {
+		if err := d.Retire(o.now()); err != nil {
 			return made, err
 		}
 	} else {
@@ -207,13 +210,9 @@ func idOfKey(keyPEM []byte) (cluster.NodeID, error) {
 }
 
 func joinRequest(cfg config.Config, tok transport.Token, j datadir.Joining, addr string, clusters []string, o JoinOptions) (*pb.JoinRequest, error) {
-	now := time.Now
-	if o.Now != nil {
-		now = o.Now
-	}
 	req := &pb.JoinRequest{
 		TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), Name: cfg.Name, Address: addr,
-		ClockNs: now().UnixNano(), Version: o.Version, Format: logformat.Max, RootClusters: clusters, Follower: o.Follower,
+		ClockNs: o.now().UnixNano(), Version: o.Version, Format: logformat.Max, RootClusters: clusters, Follower: o.Follower,
 	}
 	for _, t := range cfg.Trees {
 		req.Trees = append(req.Trees, t.Name)

@@ -244,17 +244,9 @@ func (r *Recovery) state(ctx context.Context) *pb.NodeState {
 // isGone reports whether a member could not be reached because it is not there. Then no
 // program answers, or another one.
 func isGone(err error, clusterID string) bool {
-	var (
-		unreachable *transport.UnreachableError
-		stranger    *transport.NotGatesyncError
-		mismatch    *transport.PeerMismatchError
-		wrong       *transport.WrongClusterError
-	)
-	switch {
-	case errors.As(err, &wrong):
+	if wrong, ok := errors.AsType[*transport.WrongClusterError](err); ok {
 		return wrong.Theirs != "" && wrong.Theirs != clusterID
-	case errors.As(err, &unreachable), errors.As(err, &stranger), errors.As(err, &mismatch):
-		return true
 	}
-	return errors.Is(err, context.DeadlineExceeded)
+	return errors.As(err, new(*transport.UnreachableError)) || errors.As(err, new(*transport.NotGatesyncError)) ||
+		errors.As(err, new(*transport.PeerMismatchError)) || errors.Is(err, context.DeadlineExceeded)
 }

@@ -19,7 +19,6 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/transport"
 )
 
 // RestoreCluster makes a cluster again out of a backup, with this node as its only member.
@@ -148,18 +147,11 @@ func fitsBackup(cfg config.Config, m *machine.Machine, sum backup.Summary, clust
 func foundIdentity(cfg config.Config, made Made, m *machine.Machine) error {
 	_, caPEM, caKey := m.Cluster()
 	if cfg.TLS.Own() {
-		if _, err := transport.LoadIdentity(datadir.IdentityFiles(cfg)); err != nil {
-			return fmt.Errorf("certificates of your own PKI: %w", err)
-		}
-		return nil
+		_, _, err := makeIdentity(cfg, made) // only reads the files
+		return err
 	}
 	if len(caKey) == 0 {
 		return errors.New("this cluster uses certificates of its own PKI: bring this node's with --tls-ca, --tls-cert and --tls-key")
 	}
-	ca := transport.CA{ClusterID: made.Cluster, Cert: caPEM, Key: caKey, Life: cfg.TLS.Lifetime.Std()}
-	cert, key, err := ca.Issue(made.Node, cfg.Name, time.Now())
-	if err != nil {
-		return err
-	}
-	return transport.WriteIdentity(datadir.IdentityFiles(cfg), caPEM, cert, key)
+	return issueIdentity(cfg, made, caPEM, caKey)
 }

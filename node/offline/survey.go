@@ -215,8 +215,7 @@ func (s *Surveyed) ask(ctx context.Context, identity *transport.Identity, m clus
 	defer cancel()
 	met, conn, err := transport.Handshake(ctx, m.Address, identity, s.file.Cluster,
 		transport.Instance{Incarnation: s.file.CurrentIncarnation()})
-	var clocks *transport.ClockError
-	if errors.As(err, &clocks) && !clocks.There.IsZero() {
+	if clocks, ok := errors.AsType[*transport.ClockError](err); ok && !clocks.There.IsZero() {
 		out.Clock, out.HasClock = clocks.There.Sub(clocks.Here), true
 	}
 	if err == nil && met.Node != m.ID {

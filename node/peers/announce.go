@@ -51,11 +51,10 @@ func (a *Announcer) Run(ctx context.Context) error {
 		if ok {
 			err = a.announce(ctx, m)
 		}
-		var refused *machine.OutcomeError
 		switch {
 		case err == nil:
 			refusals = 0
-		case errors.As(err, &refused):
+		case errors.As(err, new(*machine.OutcomeError)):
 			news, again = nil, time.After(backoff.Delay(firstAnnounceDelay, maxAnnounceDelay, refusals))
 			refusals++
 		default:

@@ -186,16 +186,15 @@ func (b *Book) lacksDetour() bool {
 func (b *Book) Keep(member func(cluster.NodeID) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	changed := false
+	before := len(b.entries)
 	for id := range b.entries {
 		if !member(id) {
 			delete(b.entries, id)
 			delete(b.hearsay, id)
 			delete(b.detours, id)
-			changed = true
 		}
 	}
-	if changed {
+	if len(b.entries) < before {
 		b.save()
 	}
 }

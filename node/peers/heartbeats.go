@@ -323,10 +323,7 @@ func (p *Heartbeats) Newest(id cluster.NodeID) Heard {
 // returns nil if nothing is wrong, or if the member is silent, too.
 func (p *Heartbeats) OneWay(id cluster.NodeID) error {
 	h, alive := p.Last(id)
-	since := h.Since
-	if h.Reached.After(since) {
-		since = h.Reached
-	}
+	since := latest(h.Since, h.Reached)
 	if !alive || since.IsZero() || p.cfg.Now().Sub(since) <= 2*aliveTimeout || p.Observes() || p.IsObserver(id) { // observers are not called
 		return nil
 	}

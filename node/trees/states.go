@@ -25,7 +25,7 @@ const statesInterval = time.Second
 // stateCache holds the tree states that are reported to other nodes.
 type stateCache struct {
 	mu      sync.Mutex
-	states  []*pb.TreeState
+	states  map[string]*pb.TreeState
 	failing map[string]string // tree to the reason why something cannot be written there
 }
 
@@ -67,10 +67,8 @@ func (s *Set) States() []*pb.TreeState {
 	}
 	for _, t := range open {
 		state := &pb.TreeState{Name: t.Config.Name}
-		for _, known := range s.told.states {
-			if known.GetName() == state.GetName() {
-				state = gproto.CloneOf(known)
-			}
+		if known, ok := s.told.states[t.Config.Name]; ok {
+			state = gproto.CloneOf(known)
 		}
 		state.Unfit = !t.Syncer.Steady()
 		if t.ProductVersion != nil {
@@ -126,13 +124,12 @@ func (s *Set) Refresh(ctx context.Context) {
 func (t *stateCache) put(state *pb.TreeState, failing string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.states = slices.DeleteFunc(t.states, func(old *pb.TreeState) bool { return old.GetName() == state.GetName() })
-	t.states = append(t.states, state)
+	if t.states == nil {
+		t.states, t.failing = map[string]*pb.TreeState{}, map[string]string{}
+	}
+	t.states[state.GetName()] = state
 	delete(t.failing, state.GetName())
 	if failing != "" {
-		if t.failing == nil {
-			t.failing = map[string]string{}
-		}
 		t.failing[state.GetName()] = failing
 	}
 }

@@ -68,13 +68,12 @@ func (n *Node) awaitFormat(ctx context.Context) error {
 	changed, stop := n.Log.Watch()
 	defer stop()
 	older := func(m cluster.Member) bool { return m.Format < machine.UnattendedFormat }
-	timeout := time.NewTimer(formatTimeout)
-	defer timeout.Stop()
+	timeout := time.After(formatTimeout)
 	for n.Log.Format() < machine.UnattendedFormat && !slices.ContainsFunc(n.Log.Members(), older) {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-timeout.C:
+		case <-timeout:
 			return nil
 		case <-changed:
 		}
@@ -88,8 +87,7 @@ const formatTimeout = 10 * time.Second
 // agreePause returns the pause before the next attempt to propose a tree. It is longer
 // after a refusal, because each refused command still takes room in the log.
 func agreePause(err error) time.Duration {
-	var refused *machine.OutcomeError
-	if errors.As(err, &refused) {
+	if errors.As(err, new(*machine.OutcomeError)) {
 		return 5 * time.Second
 	}
 	return 200 * time.Millisecond

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -51,8 +52,5 @@ func (n *Node) putRules(ctx context.Context, put *pb.PutRules) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	out, err := n.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutRules{PutRules: put}})
-	if err != nil {
-		return err
-	}
-	return machine.OutcomeErr(out)
+	return cmp.Or(err, machine.OutcomeErr(out))
 }

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -67,10 +68,7 @@ func (t *treeMounts) Say(ctx context.Context, g cluster.MountReport) error {
 		return errOldFormat
 	}
 	out, err := t.log.Do(ctx, &pb.Command{Do: &pb.Command_PutSighting{PutSighting: machine.FromSighting(t.tree, g)}})
-	if err != nil {
-		return err
-	}
-	return machine.OutcomeErr(out)
+	return cmp.Or(err, machine.OutcomeErr(out))
 }
 
 // Former reports whether a path has held some content, as far back as the history went at
