@@ -126,16 +126,21 @@ func (t *trial) graceEnded(grace time.Duration, now time.Time) bool {
 }
 
 // decides reports whether the rollout depends on a gateway that has the change. An edit depends on its author's,
-// unless another one has it too or none has anything to lose.
+// unless another one is trying it too or none has anything to lose.
 func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool {
 	if !g.Alive {
 		return true
 	}
 	othersServe := slices.ContainsFunc(gateways, func(o Gateway) bool { return o.ID != g.ID && o.hooked && !o.failedBefore && o.Alive })
-	if t.edited[g.ID] > r.Base && len(r.Nodes) == 1 && othersServe || t.retries() {
+	tries := func(o Gateway) bool {
+		return r.UpTo(o.ID) > r.Base && o.canTry() && (!t.seen[o.ID].drained || o.Failed == "")
+	}
+	othersTry := slices.ContainsFunc(gateways, func(o Gateway) bool { return o.ID != g.ID && tries(o) })
+	edited := slices.ContainsFunc(t.commits, func(c manifest.Commit) bool { return c.ID.Node == g.ID && fate.InPlace(c) })
+	if edited && !othersTry && othersServe || t.retries() {
 		return g.hooked
 	}
-	return g.canTry() && (!t.seen[g.ID].drained || g.Failed == "")
+	return tries(g)
 }
 
 // canTry reports whether the health of a gateway will say something about a change.
@@ -168,7 +173,7 @@ func (t *trial) chooseFirst(r manifest.Rollout, gateways []Gateway, upTo manifes
 		return RolloutStep{Action: machine.RolloutFinish}
 	}
 	first := slices.MinFunc(fit, func(a, b Gateway) int {
-		if order := cmp.Compare(t.authored[b.ID], t.authored[a.ID]); order != 0 || a.drained == b.drained {
+		if order := cmp.Compare(t.authored(b.ID), t.authored(a.ID)); order != 0 || a.drained == b.drained {
 			return cmp.Or(order, cmp.Compare(a.Name, b.Name))
 		}
 		if a.drained {

@@ -101,3 +101,30 @@ func TestAStartedGatewayGetsTimeToLoadTheEdit(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEditFailsIfItsSubstituteIsBlockedToo(t *testing.T) {
+	r := manifest.Rollout{Base: 1, Newest: 2, Nodes: []manifest.ReleasedNode{{Node: "a", UpTo: 2}, {Node: "b", UpTo: 2}}}
+	for blocked, want := range map[bool]machine.RolloutAction{false: 0, true: machine.RolloutReturn} {
+		tr, now := newTrial("site", 1), time.Unix(1, 0)
+		tr.note([]manifest.Commit{{Revision: 2, ID: manifest.ChangesetID{Node: "a"}}}, 2)
+		gateways := []Gateway{{ID: "a", Alive: true, hooked: true, Held: true}, {ID: "b", Alive: true, hooked: true, Held: blocked}}
+		first, last := tr.nextAuthorFirst(r, gateways, now), tr.nextAuthorFirst(r, gateways, now.Add(stopGracePeriod))
+		if first.Action != 0 || last.Action != want {
+			t.Errorf("blocked %t: %+v, then %+v", blocked, first, last)
+		}
+	}
+}
+
+func TestStepsWaitForOneCorrection(t *testing.T) {
+	tr, now := newTrial("site", 1), time.Unix(1, 0)
+	for _, c := range []struct {
+		failed, newest manifest.Revision
+		want           machine.RolloutAction
+	}{{2, 4, 0}, {3, 5, 0}, {4, 6, machine.RolloutReturn}} {
+		r := manifest.Rollout{Base: 1, Newest: c.newest, Nodes: []manifest.ReleasedNode{{Node: "a", UpTo: c.newest}}}
+		gateways := []Gateway{{ID: "a", Alive: true, failing: "500", lastFailed: c.failed}}
+		if step := tr.next(r, tr.observe(r, []cluster.Member{{ID: "a"}}, gateways, now, now), now); step.Action != c.want {
+			t.Errorf("%+v: %+v", c, step)
+		}
+	}
+}

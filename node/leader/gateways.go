@@ -87,7 +87,8 @@ func (g *Gateway) judge(t *pb.TreeState, r manifest.Rollout) (takesPart bool) {
 		g.Held, rev = true, min(rev, limit)
 	}
 	ended := g.placed >= rev && !h.GetBusy()
-	failed := g.lastFailed >= rev || r.Rules.AuthorFirst && g.lastFailed > r.Base // a busy writer must not hide a failure
+	failed := g.lastFailed >= rev || r.Rules.AuthorFirst && g.lastFailed > r.Base // for steps, see noteLastChance
+	g.failing = h.GetFailed()
 	if ended || failed || h.GetRefused() >= uint64(rev) {
 		g.Failed = h.GetFailed()
 	}

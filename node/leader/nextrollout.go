@@ -35,6 +35,9 @@ type Gateway struct {
 
 	firstFailed, lastFailed manifest.Revision // of the files with which its hooks have failed, or 0
 
+	failing     string // like Failed, but perhaps with an earlier revision
+	uncorrected bool   // it has also failed with the revisions that were committed when its failure became known
+
 	hooked       bool // it has run apply or health
 	failedBefore bool // it has been failing since before the rollout
 	stopped      bool // its process does not run
@@ -73,7 +76,7 @@ func NextRollout(r manifest.Rollout, gateways []Gateway, well time.Duration) Rol
 	for _, g := range gateways {
 		reached, tried := r.Reached(g.ID), r.UpTo(g.ID) > r.Base
 		switch {
-		case g.Failed != "" && (reached || tried && g.Held): // on other nodes the newest revision may be the repair
+		case g.Failed != "" && (reached || tried && g.Held || g.uncorrected): // on other nodes the newest revision may be the repair
 			return failure(r, g.Name+": "+g.Failed)
 		case g.Lost && tried:
 			return failure(r, g.Name+" got the change and does not answer any more")

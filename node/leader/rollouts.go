@@ -2,7 +2,6 @@ package leader
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -71,7 +70,7 @@ func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
 		switch {
 		case since.IsZero():
 		case r.State == manifest.RolloutReturning:
-			c.logStep(v, RolloutStep{Action: machine.RolloutRevert, Why: r.Why}, c.takeBack(ctx, v))
+			c.takeBack(ctx, v, RolloutStep{Action: machine.RolloutRevert, Why: r.Why})
 		default:
 			c.advance(ctx, v, t.next(r, gateways, c.Now()))
 		}
@@ -82,59 +81,54 @@ func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
 // advance commits a step, if there is one.
 func (c *RolloutControl) advance(ctx context.Context, v manifest.View, step RolloutStep) {
 	if step.Action == machine.RolloutReturn {
-		was, err := c.before(v)
-		if err != nil {
-			c.Logger.Warn("the files from before a rollout are not known", "tree", v.Tree, "err", err)
-			return
-		}
-		step = step.Spare(v, was)
-		log, ok := c.Log.(interface{ Format() uint32 }) // the released RolloutControl accepts logs without it
-		if ok && step.failed != nil && v.Rollout.Rules.AuthorFirst && log.Format() >= logformat.Retries {
-			c.takeBackGuilty(ctx, v, step, v.WayBack(was, 0))
-			return
-		}
-	}
-	if step.Action != 0 {
+		c.takeBack(ctx, v, step)
+	} else if step.Action != 0 {
 		c.logStep(v, step, c.steer(ctx, v.Tree, v.Rollout.Epoch, step, nil))
 	}
 }
 
-// takeBackGuilty reverts a trial and commits its other changes again, with one command.
-func (c *RolloutControl) takeBackGuilty(ctx context.Context, v manifest.View, step RolloutStep, back []manifest.Change) {
-	f := *step.failed
+// withLog adds the commits since a failure began.
+func (c *RolloutControl) withLog(f fate.Failure) fate.Failure {
 	for _, tree := range c.Log.Trees() {
 		if f.Since > 0 {
 			commits, _ := c.Log.Since(tree.Name, f.Since-1)
 			f.Log = append(f.Log, commits...)
 		}
 	}
-	commits, _ := c.Log.Since(v.Tree, v.Rollout.Base) // if there are newer ones than in v, the epoch is refused
-	step.Action, step.verdict = machine.RolloutRevert, fate.Judge(f, commits, back)
-	if step.tried != 0 && step.verdict.Blamed > step.tried {
-		return
-	}
-	receipts, err := c.secure(ctx, v, back)
-	if err == nil {
-		err = c.steer(ctx, v.Tree, v.Rollout.Epoch, step, receipts)
-	}
-	c.logStep(v, step, err)
+	return f
 }
 
-// takeBack reverts the revisions that have failed. If the rollout goes on with earlier ones, it
+// takeBack begins or ends the take-back of the revisions that have failed. If one gateway went first,
+// a single command does both, and commits the innocent changes again.
+func (c *RolloutControl) takeBack(ctx context.Context, v manifest.View, step RolloutStep) {
+	commits, whole := c.Log.Since(v.Tree, v.Rollout.BackTo()) // if there are newer ones than in v, the epoch is refused
+	if !whole {
+		c.Logger.Warn("the files from before a rollout are not known", "tree", v.Tree)
+		return
+	}
+	was := v.Before(v.Rollout.BackTo(), commits).Manifest
+	step, back := step.Spare(v, was), v.WayBack(was, 0)
+	log, ok := c.Log.(interface{ Format() uint32 }) // the released RolloutControl accepts logs without it
+	if ok && step.failed != nil && v.Rollout.Rules.AuthorFirst && log.Format() >= logformat.Retries {
+		step.Action, step.verdict = machine.RolloutRevert, fate.Judge(c.withLog(*step.failed), commits, back)
+	}
+	if step.Action != machine.RolloutRevert {
+		c.logStep(v, step, c.steer(ctx, v.Tree, v.Rollout.Epoch, step, nil))
+	} else if step.tried == 0 || step.verdict.Blamed <= step.tried {
+		c.logStep(v, step, c.revert(ctx, v, step, back))
+	}
+}
+
+// revert commits a take-back. If the rollout goes on with earlier revisions, it
 // marks the result as proven at once, because the state machine forgets that they were.
-func (c *RolloutControl) takeBack(ctx context.Context, v manifest.View) error {
+func (c *RolloutControl) revert(ctx context.Context, v manifest.View, step RolloutStep, back []manifest.Change) error {
+	receipts, err := c.secure(ctx, v, back)
+	if err != nil {
+		return err
+	}
 	r := v.Rollout
-	was, err := c.before(v)
-	if err != nil {
-		return err
-	}
-	changes := v.WayBack(was, 0)
-	receipts, err := c.secure(ctx, v, changes)
-	if err != nil {
-		return err
-	}
-	step, goesOn := RolloutStep{Action: machine.RolloutRevert, Why: r.Why}, r.BackTo() > r.Base
-	if goesOn && len(changes) == 0 { // a revert would forget the proven revision and leave no commit that shows it
+	goesOn := r.BackTo() > r.Base
+	if goesOn && len(back) == 0 { // a revert would forget the proven revision and leave no commit that shows it
 		step = RolloutStep{Action: machine.RolloutResume}
 	}
 	if err := c.steer(ctx, v.Tree, r.Epoch, step, receipts); err != nil || !goesOn {
@@ -182,16 +176,6 @@ func (c *RolloutControl) logStep(v manifest.View, step RolloutStep, err error) {
 	default:
 		logger.Warn("a rollout has failed", "why", step.Why)
 	}
-}
-
-// before returns the files to which a rollout goes back.
-func (c *RolloutControl) before(v manifest.View) (*manifest.Manifest, error) {
-	to := v.Rollout.BackTo()
-	commits, whole := c.Log.Since(v.Tree, to)
-	if !whole {
-		return nil, errors.New("the history does not reach back to it")
-	}
-	return v.Before(to, commits).Manifest, nil
 }
 
 // secure makes sure that a majority has the content of the changes that take a rollout back, and

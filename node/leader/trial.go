@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,11 +19,9 @@ type trial struct {
 	tree string
 	base manifest.Revision
 
-	read     manifest.Revision            // the commits are summarized up to here
-	reverts  []revert                     // oldest first
-	authored map[string]manifest.Revision // the newest revision that each node has made
-	edited   map[string]manifest.Revision // the same for edits in its tree
-	commits  []manifest.Commit            // without their changes
+	read    manifest.Revision // the commits are summarized up to here
+	reverts []revert          // oldest first
+	commits []manifest.Commit // without their changes
 
 	names   map[string]string             // of the members, by id
 	seen    map[string]gatewayObservation // the members that may have a part of the change, by id
@@ -48,15 +47,13 @@ type gatewayObservation struct {
 	begun   time.Time // when it was first seen with a part of the change
 	alive   time.Time // when it last reported the tree
 
-	reported bool              // it has reported the tree at least once
-	healthy  manifest.Revision // the newest revision with which it was healthy
+	reported   bool              // it has reported the tree at least once
+	healthy    manifest.Revision // the newest revision with which it was healthy
+	lastChance manifest.Revision // the newest revision when its present failure became known, or 0
 }
 
 func newTrial(tree string, base manifest.Revision) *trial {
-	return &trial{
-		tree: tree, base: base, read: base, removed: map[string]gatewayObservation{},
-		authored: map[string]manifest.Revision{}, edited: map[string]manifest.Revision{},
-	}
+	return &trial{tree: tree, base: base, read: base, removed: map[string]gatewayObservation{}}
 }
 
 // note adds the commits up to newest to the summary.
@@ -68,15 +65,21 @@ func (t *trial) note(commits []manifest.Commit, newest manifest.Revision) {
 		case c.TakesBack != 0:
 			t.reverts = append(t.reverts, revert{revision: c.Revision, backTo: c.TakesBack - 1})
 		default:
-			t.authored[c.ID.Node] = c.Revision
-			if fate.InPlace(c) {
-				t.edited[c.ID.Node] = c.Revision
-			}
 			c.Changes = nil
 			t.commits = append(t.commits, c)
 		}
 		t.read = c.Revision
 	}
+}
+
+// authored returns the newest revision that a node has made, or 0.
+func (t *trial) authored(id string) manifest.Revision {
+	for _, c := range slices.Backward(t.commits) {
+		if c.ID.Node == id {
+			return c.Revision
+		}
+	}
+	return 0
 }
 
 // revertOf returns the revert that took a revision back, and reports whether there is one.
@@ -117,6 +120,7 @@ func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways [
 		s.drained = g.drained && (!ok || s.well || s.drained)
 		s.name, s.upTo, s.well = g.Name, r.UpTo(g.ID), g.Alive && g.Healthy
 		s.reported, s.healthy = s.reported || g.Alive || g.placed > 0, max(s.healthy, g.healthy)
+		t.noteLastChance(r, &gateways[i], &s)
 		seen[g.ID] = s
 		// Silence from before the change does not count, because a node that returns may commit before its first heartbeat.
 		gateways[i].Lost = g.Lost && now.Sub(s.begun) > lostTimeout(r) || now.Sub(silentSince(s.alive, since)) > lostTimeout(r)
@@ -132,6 +136,16 @@ func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways [
 	return gateways
 }
 
+// noteLastChance keeps a busy writer from hiding a failure in a rollout with steps. What is committed when the failure
+// becomes known may be a correction, so the gateway tries that. The rollout does not wait for later revisions.
+func (t *trial) noteLastChance(r manifest.Rollout, g *Gateway, s *gatewayObservation) {
+	if r.Rules.AuthorFirst || r.State != manifest.RolloutRunning || g.failing == "" || g.lastFailed <= t.proven(r) {
+		s.lastChance = 0
+	} else if s.lastChance = cmp.Or(s.lastChance, r.Newest); g.lastFailed >= s.lastChance {
+		g.Failed, g.uncorrected = g.failing, true
+	}
+}
+
 // stranded reports whether a gateway is held or silent with a revision that was taken back, and was
 // healthy with the files before it. Its state says nothing about what remains of the rollout.
 // A gateway that may have a later change is not stranded, because one slow path keeps its placed revision back.
@@ -139,7 +153,7 @@ func (t *trial) stranded(g Gateway) bool {
 	if g.Alive && !g.Held {
 		return false
 	}
-	r, ok := t.revertOf(max(g.placed, t.authored[g.ID]))
+	r, ok := t.revertOf(max(g.placed, t.authored(g.ID)))
 	return ok && (g.placed == 0 || g.healthy >= r.backTo) && t.lastChange(g.limit) < r.revision
 }
 
@@ -169,7 +183,8 @@ func (t *trial) noteRemovals(r manifest.Rollout, members []cluster.Member) {
 		}
 	}
 	// The log alone shows it for an author whose revision no other member has got.
-	for id, rev := range t.authored {
+	for _, c := range slices.Backward(t.commits) {
+		id, rev := c.ID.Node, c.Revision
 		_, known := t.removed[id]
 		spread := slices.ContainsFunc(r.Nodes, func(n manifest.ReleasedNode) bool { return n.UpTo >= rev })
 		if !known && !spread && rev > t.proven(r) && !isMember(id) {

@@ -7,8 +7,12 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// maxGuesses is how many take-backs may leave files on a broken gateway. The next one takes all.
-const maxGuesses = 3
+const (
+	// maxGuesses is how many take-backs may leave files on a broken gateway. The next one takes all.
+	maxGuesses = 3
+	// busyCommits is how often a file must change during a trial to count as the work of a program.
+	busyCommits = 3
+)
 
 // Failure is what is known about the gateway on which a trial has failed.
 type Failure struct {
@@ -32,6 +36,8 @@ type Verdict struct {
 	Retries  []Retry
 	FailedOn string            // see manifest.Commit
 	Blamed   manifest.Revision // the newest revision with a change that is not tried again
+
+	source *manifest.Commit // of the last retry
 }
 
 // Judge decides about the commits of a failed trial. back has the changes that undo them, sorted by path.
@@ -67,22 +73,24 @@ func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verd
 	return v
 }
 
+// retry adds a group to the retries. Edits of different revisions stay apart, so that the next verdict can choose among them.
 func (v *Verdict) retry(g *group, node string, kept bool) {
 	how := manifest.Retry{Kept: kept, Whole: slices.ContainsFunc(g.commits, func(c *manifest.Commit) bool { return isWhole(*c) })}
-	if last := len(v.Retries) - 1; last >= 0 && !how.Whole && v.Retries[last].Retry == how && v.Retries[last].Node == node {
+	if last := len(v.Retries) - 1; v.source == g.commits[0] && !how.Whole && v.Retries[last].Retry == how && v.Retries[last].Node == node {
 		v.Retries[last].Changes = append(v.Retries[last].Changes, g.changes...)
 		return
 	}
-	v.Retries = append(v.Retries, Retry{how, node, g.changes})
+	v.Retries, v.source = append(v.Retries, Retry{how, node, g.changes}), g.commits[0]
 }
 
 // sortSuspects puts the most likely cause first, and returns how many groups to blame. That is one,
 // unless too many were changed together to guess among them. A file that keeps changing, such as a deny list, comes last,
-// because its writer would go on from the old content.
+// because its writer would go on from the old content. Of the others, those that came after the first failure are less likely.
 func (f Failure) sortSuspects(tried []*group) int {
 	innocence := func(a, b *group) int {
-		return cmp.Or(cmp.Compare(len(a.commits), len(b.commits)),
-			cmp.Compare(max(a.commits[0].Revision, f.Since), max(b.commits[0].Revision, f.Since)))
+		return cmp.Or(cmp.Compare(len(a.commits)/busyCommits, len(b.commits)/busyCommits),
+			cmp.Compare(max(a.commits[0].Revision, f.Since), max(b.commits[0].Revision, f.Since)),
+			cmp.Compare(len(a.commits), len(b.commits)))
 	}
 	slices.SortStableFunc(tried, func(a, b *group) int {
 		return cmp.Or(innocence(a, b), cmp.Compare(b.commits[0].Revision, a.commits[0].Revision), cmp.Compare(a.rested, b.rested))
