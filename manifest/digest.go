@@ -31,12 +31,10 @@ func ParseDigest(s string) (Digest, error) {
 
 // DigestFromBytes reads a digest from a message. It must have DigestSize bytes.
 func DigestFromBytes(b []byte) (Digest, error) {
-	var d Digest
 	if len(b) != DigestSize {
-		return d, fmt.Errorf("digest of %d bytes, want %d", len(b), DigestSize)
+		return Digest{}, fmt.Errorf("digest of %d bytes, want %d", len(b), DigestSize)
 	}
-	copy(d[:], b)
-	return d, nil
+	return Digest(b), nil
 }
 
 // IsZero reports whether d is the zero Digest.

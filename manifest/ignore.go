@@ -233,10 +233,7 @@ func (ig *Ignore) deciding(p Path, isDir bool) *ignoreRule {
 		if r.rooted {
 			name = string(p)
 		}
-		if !strings.HasPrefix(name, r.prefix) || !strings.HasSuffix(name, r.suffix) {
-			continue
-		}
-		if r.glob.MatchString(bytesAsRunes(name)) {
+		if strings.HasPrefix(name, r.prefix) && strings.HasSuffix(name, r.suffix) && r.glob.MatchString(bytesAsRunes(name)) {
 			return r
 		}
 	}

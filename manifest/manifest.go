@@ -130,10 +130,7 @@ func (m *Manifest) Under(dir Path, fn func(Path, Node) bool) {
 		return
 	}
 	m.nodes.Ascend(item{path: dir + "/"}, func(it item) bool {
-		if !it.path.Under(dir) {
-			return false
-		}
-		return fn(it.path, *it.node)
+		return it.path.Under(dir) && fn(it.path, *it.node)
 	})
 }
 

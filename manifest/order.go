@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -81,10 +82,8 @@ func haproxyClashes(p Path) bool { return path.Ext(p.Base()) == ".cfg" }
 func envoyRank(p Path) int {
 	name := strings.ToLower(p.Base())
 	for i, words := range [][]string{{"sds", "secret"}, {"cds", "cluster"}, {"eds", "endpoint"}, nil, {"lds", "listener"}, {"rds", "route"}} {
-		for _, word := range words {
-			if strings.Contains(name, word) {
-				return i + 1
-			}
+		if slices.ContainsFunc(words, func(word string) bool { return strings.Contains(name, word) }) {
+			return i + 1
 		}
 	}
 	return 4

@@ -55,8 +55,9 @@ func ParsePath(s string) (Path, error) {
 	case strings.IndexByte(s, 0) >= 0:
 		return bad("contains a NUL byte")
 	}
-	for rest, depth := s, 1; ; depth++ {
-		name, tail, more := strings.Cut(rest, "/")
+	depth := 0
+	for name := range strings.SplitSeq(s, "/") {
+		depth++
 		switch {
 		case name == "":
 			return bad("has an empty element")
@@ -67,10 +68,6 @@ func ParsePath(s string) (Path, error) {
 		case len(name) > MaxName:
 			return bad(fmt.Sprintf("has a name of %d bytes, the limit is %d", len(name), MaxName))
 		}
-		if !more {
-			break
-		}
-		rest = tail
 	}
 	p := Path(s)
 	if p == MarkerDir || p.Under(MarkerDir) {

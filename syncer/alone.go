@@ -27,10 +27,7 @@ func (s *Syncer) untilStranded(ctx context.Context) (attempt context.Context, st
 	}
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for {
-			if wait.For(attempt, strandedInterval) != nil {
-				return
-			}
+		for wait.For(attempt, strandedInterval) == nil {
 			if s.stranded() {
 				cancel()
 			}

@@ -123,13 +123,7 @@ func (s *Syncer) Floor() manifest.Revision { return manifest.Revision(s.agreedFl
 
 // placed reports steps that have changed the tree.
 func (s *Syncer) placed(done []loop.StepResult) {
-	if s.cfg.Placed == nil {
-		return
-	}
-	for _, r := range done {
-		if r.Outcome == loop.StepDone {
-			s.cfg.Placed()
-			return
-		}
+	if s.cfg.Placed != nil && slices.ContainsFunc(done, func(r loop.StepResult) bool { return r.Outcome == loop.StepDone }) {
+		s.cfg.Placed()
 	}
 }

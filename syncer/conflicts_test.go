@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs/errorfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // collide makes a conflict between an edit that could not be proposed and one
@@ -151,7 +152,7 @@ func TestBigFileDelaysNobodyAndStopsAtOnce(t *testing.T) {
 		first := <-slow
 		slow <- first
 		if name == first {
-			sendToken(entered)
+			wait.Signal(entered).Send()
 			<-hold
 			late.Add(1)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/policy/repair"
@@ -28,10 +29,8 @@ func (s *Syncer) Deployable(ctx context.Context) (unread []manifest.Path, err er
 		return nil, err
 	}
 	status, err := ask(ctx, s, (*loop.Loop).Status)
-	for _, troubles := range [][]loop.Trouble{status.Busy, status.Unread} {
-		for _, t := range troubles {
-			unread = append(unread, t.Path)
-		}
+	for _, t := range slices.Concat(status.Busy, status.Unread) {
+		unread = append(unread, t.Path)
 	}
 	return unread, err
 }

@@ -101,11 +101,10 @@ func (v surveyedPath) difference(st loop.Status) (d Difference, differs bool) {
 		d.What = "busy"
 		return d, true
 	case loop.Unreadable:
+		d.What = "held"
 		if v.unread != nil {
 			d.What = "unread"
-			return d, true
 		}
-		d.What = "held"
 		return d, true
 	case loop.Unfit:
 		d.What = "held"

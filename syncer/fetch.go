@@ -2,6 +2,8 @@ package syncer
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -73,12 +75,9 @@ func (s *Syncer) fetchAll(ctx context.Context, refs []manifest.BlobRef, bases ma
 		return
 	}
 	s.logger.Warn("content could not be fetched and will be requested again", "blobs", len(open), "err", err)
-	failed := loop.Fetched{}
+	failed := loop.Fetched{Failed: slices.Collect(maps.Keys(open))}
 	if err != nil {
 		failed.Why = err.Error()
-	}
-	for d := range open {
-		failed.Failed = append(failed.Failed, d)
 	}
 	clear(open) // a late answer of the carrier must not be posted as well
 	s.inbox.post(failed)

@@ -19,8 +19,7 @@ const minRootRetry = 10 * time.Millisecond
 // and then.
 func (s *Syncer) guardRoot(ctx context.Context) {
 	said, tries := "", 0
-	timer, beat := time.NewTimer(worktree.RootRetry), time.NewTicker(worktree.RootBeat)
-	defer timer.Stop()
+	beat := time.NewTicker(worktree.RootBeat)
 	defer beat.Stop()
 	for {
 		if lost, _ := s.tree.Root().State(); lost == "" {
@@ -72,14 +71,14 @@ func (s *Syncer) guardRoot(ctx context.Context) {
 			s.inbox.post(loop.RootLost{Why: lost})
 		}
 		s.rootLooks.end()
-		timer.Reset(backoff.Delay(minRootRetry, worktree.RootRetry, tries))
+		again := time.After(backoff.Delay(minRootRetry, worktree.RootRetry, tries))
 		tries++
 		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.tree.Root().Kick:
-		case <-timer.C:
+		case <-again:
 		}
 	}
 }
@@ -100,3 +99,16 @@ func (s *Syncer) superseded(p manifest.Path, a loop.Ancestor) bool {
 	n, _ := view.Manifest.Get(p)
 	return n.Revision != a.Revision
 }
+
+// withRoot borrows the root while use runs.
+func (s *Syncer) withRoot(use func(*worktree.OpenedRoot) error) error {
+	g, done, err := s.tree.Root().Borrow()
+	if err != nil {
+		return err
+	}
+	defer done()
+	return use(g)
+}
+
+// verifyRoot returns an error if the root is lost. If that is news, it informs all users of the root.
+func (s *Syncer) verifyRoot() error { return s.withRoot(s.tree.Root().Verify) }

@@ -22,6 +22,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/vfs/errorfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // hub is a log inside this process. It orders the proposals of a test's nodes by
@@ -87,7 +88,7 @@ func (h *hub) commit(c manifest.Changeset) manifest.Result {
 	}
 	res.AsOf = h.revision()
 	for _, ch := range h.watch {
-		sendToken(ch)
+		wait.Signal(ch).Send()
 	}
 	return res
 }
@@ -128,7 +129,7 @@ func (h *hub) replayed(commits int) {
 	defer h.mu.Unlock()
 	h.replay, h.views = commits, 0
 	for _, ch := range h.watch {
-		sendToken(ch)
+		wait.Signal(ch).Send()
 	}
 }
 
@@ -196,14 +197,13 @@ func fetchFrom(stores []*blob.Store, to *blob.Store, ref manifest.BlobRef) error
 // box is one node of a test: a directory with root and records, and its Syncer
 // while that runs.
 type box struct {
-	t      *testing.T
-	dir    string
-	root   string
-	node   *node
-	inject errorfs.Injector // for the next start
-	change func(*Config)
-	cfg    Config
-
+	t       *testing.T
+	dir     string
+	root    string
+	node    *node
+	inject  errorfs.Injector // for the next start
+	change  func(*Config)
+	cfg     Config
 	s       *Syncer
 	records *sealed.DB // the record file of s
 	stop    context.CancelFunc

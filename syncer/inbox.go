@@ -37,10 +37,6 @@ func newInbox() *inbox {
 	return &inbox{hints: map[manifest.Path]bool{}, newDirs: map[manifest.Path]time.Time{}, location: loop.LocationChanged{Unknown: true}, ready: wait.NewSignal()}
 }
 
-func (b *inbox) signal() {
-	b.ready.Send()
-}
-
 // hint posts Hinted, merged with the waiting hints.
 func (b *inbox) hint(paths ...manifest.Path) {
 	if len(paths) == 0 {
@@ -51,7 +47,7 @@ func (b *inbox) hint(paths ...manifest.Path) {
 		b.addHint(p, b.inNewDir(p))
 	}
 	b.mu.Unlock()
-	b.signal()
+	b.ready.Send()
 }
 
 func (b *inbox) addHint(p manifest.Path, witnessed bool) {
@@ -82,7 +78,7 @@ func (b *inbox) hintWitnessed(paths, dirs []manifest.Path) {
 		b.newDirs[d] = now
 	}
 	b.mu.Unlock()
-	b.signal()
+	b.ready.Send()
 }
 
 // markWritten notes a write event for the next hint of its path. A copy that keeps the mtime leaves no other trace of its write.
@@ -114,14 +110,11 @@ func (b *inbox) inNewDir(p manifest.Path) bool {
 // postLocation posts where the tree is, if that is news.
 func (b *inbox) postLocation(p loop.LocationChanged) {
 	b.mu.Lock()
-	news := p != b.location
-	b.location = p
-	if news {
+	defer b.mu.Unlock()
+	if p != b.location {
+		b.location = p
 		b.events = append(b.events, p)
-	}
-	b.mu.Unlock()
-	if news {
-		b.signal()
+		b.ready.Send()
 	}
 }
 
@@ -129,7 +122,7 @@ func (b *inbox) postLocation(p loop.LocationChanged) {
 // so that the loop decides about them together.
 func (b *inbox) post(ev loop.Event) {
 	b.mu.Lock()
-	defer b.signal()
+	defer b.ready.Send()
 	defer b.mu.Unlock()
 	if n := len(b.events); n > 0 {
 		switch last := b.events[n-1].(type) {
@@ -156,7 +149,7 @@ func (b *inbox) call(fn func(*loop.Loop)) {
 	b.mu.Lock()
 	b.calls = append(b.calls, fn)
 	b.mu.Unlock()
-	b.signal()
+	b.ready.Send()
 }
 
 // take returns and removes everything. Hints come first, because other events

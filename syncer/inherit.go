@@ -45,20 +45,17 @@ func (p *mountDetector) removed() (ids []string, g *worktree.OpenedRoot) {
 		ids = append(ids, string(id))
 	}
 	p.mu.Unlock()
+	isRemoved := func(id string) bool { return p.s.cfg.Mounts.Removed(cluster.NodeID(id)) }
 	if !looked {
 		all, err := g.FS.Stagers()
 		ids = append(ids, all...)
 		p.mu.Lock()
-		if err == nil && p.root == g && p.s.cfg.Log.CaughtUp() && !p.anyRemoved(all) {
+		if err == nil && p.root == g && p.s.cfg.Log.CaughtUp() && !slices.ContainsFunc(all, isRemoved) {
 			p.stagersRoot = g
 		}
 		p.mu.Unlock()
 	}
-	ids = slices.DeleteFunc(ids, func(id string) bool { return !p.s.cfg.Mounts.Removed(cluster.NodeID(id)) })
+	ids = slices.DeleteFunc(ids, func(id string) bool { return !isRemoved(id) })
 	slices.Sort(ids)
 	return slices.Compact(ids), g
-}
-
-func (p *mountDetector) anyRemoved(ids []string) bool {
-	return slices.ContainsFunc(ids, func(id string) bool { return p.s.cfg.Mounts.Removed(cluster.NodeID(id)) })
 }

@@ -27,8 +27,8 @@ type lookers struct {
 	few   []loop.LookAt
 	many  []loop.LookAt
 	big   []loop.LookAt
-	small chan struct{} // tokens: few or many is not empty
-	large chan struct{}
+	small wait.Signal // tokens: few or many is not empty
+	large wait.Signal
 	pace  readPacer
 }
 
@@ -48,12 +48,8 @@ func (l *lookers) add(paths []loop.LookAt) {
 	}
 	l.mu.Unlock()
 	for range min(smallLookers, (len(paths)+lookChunk-1)/lookChunk) {
-		sendToken(l.small)
+		l.small.Send() // if it is full, enough lookers are awake
 	}
-}
-
-func sendToken(ch chan struct{}) {
-	wait.Signal(ch).Send() // if it is full, enough lookers are awake
 }
 
 // take returns the next paths to look at.
@@ -84,7 +80,7 @@ func (l *lookers) toBig(at loop.LookAt) {
 	l.mu.Lock()
 	l.big = append(l.big, at)
 	l.mu.Unlock()
-	sendToken(l.large)
+	l.large.Send()
 }
 
 // run runs the pool until ctx ends.
@@ -103,10 +99,6 @@ func (l *lookers) run(ctx context.Context) {
 func (l *lookers) part(ctx context.Context, tokens <-chan struct{}, big bool) {
 	ctx, ended := pulse.Part(ctx, "one of several")
 	defer ended()
-	l.work(ctx, tokens, big)
-}
-
-func (l *lookers) work(ctx context.Context, tokens <-chan struct{}, big bool) {
 	for {
 		pulse.Idle(ctx)
 		select {

@@ -332,7 +332,7 @@ func (p *mountDetector) run(ctx context.Context) {
 	defer stop()
 	for {
 		var again <-chan time.Time
-		if p.opened() {
+		if root, _ := p.trouble(); root != nil {
 			pulse.Busy(ctx, pulse.Short)
 			if d := p.step(ctx); d > 0 {
 				again = time.After(d)
@@ -347,12 +347,6 @@ func (p *mountDetector) run(ctx context.Context) {
 		case <-again:
 		}
 	}
-}
-
-func (p *mountDetector) opened() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.root != nil
 }
 
 // step does everything that is due. It returns after which pause it must be
@@ -392,20 +386,16 @@ func (p *mountDetector) step(ctx context.Context) time.Duration {
 		pause = noteCheckInterval
 	}
 	if !p.isSteward() {
-		if p.s.noteCheck.failed.Load() { // the root may answer again, and this node could then be the steward
-			if p.s.probe() != nil && (pause == 0 || pause > noteCheckInterval) {
-				pause = noteCheckInterval
-			}
+		// The root may answer again, and this node could then be the steward.
+		if p.s.noteCheck.failed.Load() && p.s.probe() != nil {
+			return cmp.Or(pause, noteCheckInterval)
 		}
 		return pause
 	}
-	if pause == 0 || pause > noteCheckInterval {
-		pause = noteCheckInterval
-	}
 	if p.takeUp() {
-		pause = noteCheckTTL
+		return noteCheckTTL
 	}
-	return pause
+	return cmp.Or(pause, noteCheckInterval)
 }
 
 // lookFor looks for the nonces of nodes that report to see this node's nonce.

@@ -3,6 +3,7 @@ package syncer
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -163,9 +164,7 @@ func unknownLocation(format string, args ...any) Location {
 
 // candidates lists the members that may have this directory, sorted.
 func (s mountView) candidates() (out []cluster.NodeID) {
-	for id := range s.found {
-		out = append(out, id)
-	}
+	out = slices.Collect(maps.Keys(s.found))
 	for _, g := range s.shares.Sightings {
 		out = append(out, g.Node)
 	}
@@ -182,12 +181,7 @@ func (s mountView) hasOtherDirectory(theirs cluster.MountReport) bool {
 // hasUnknownNonce reports whether a nonce beside the tree belongs to a node that is not
 // a known member.
 func (s mountView) hasUnknownNonce() bool {
-	for id := range s.found {
-		if !s.member(id) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Keys(s.found)), func(id cluster.NodeID) bool { return !s.member(id) })
 }
 
 // report returns the report that this node has to send to the log.

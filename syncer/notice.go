@@ -31,12 +31,8 @@ func (s *Syncer) Notice(ctx context.Context) error {
 // if it is not. The loop then knows the result.
 func (s *Syncer) checkRoot(ctx context.Context) error {
 	before := s.rootLooks.count()
-	if g, done, err := s.tree.Root().Borrow(); err == nil {
-		err = s.tree.Root().Verify(g)
-		done()
-		if err == nil {
-			return nil
-		}
+	if s.verifyRoot() == nil {
+		return nil
 	}
 	s.tree.Root().Kick.Send()
 	return s.rootLooks.wait(ctx, s.closed, before+1, s.hasRoot)
@@ -81,12 +77,8 @@ func (r *rootLooks) wait(ctx context.Context, closed <-chan struct{}, number uin
 		if ended >= number || idle && found() {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-closed:
-			return ErrClosed
-		case <-next:
+		if _, err := receive(ctx, closed, next); err != nil {
+			return err
 		}
 	}
 }

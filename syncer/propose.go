@@ -104,13 +104,7 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 	}
 	// The root may have been emptied since the look. Then nothing that was seen
 	// in it may be proposed.
-	g, done, err := s.tree.Root().Borrow()
-	if err != nil {
-		return manifest.Result{}, err
-	}
-	err = s.tree.Root().Verify(g)
-	done()
-	if err != nil {
+	if err := s.verifyRoot(); err != nil {
 		return manifest.Result{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)

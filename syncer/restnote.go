@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
 // restNote is the note beside a shared tree that lists what a restore has left. A node that was off
@@ -25,25 +26,19 @@ func (s *Syncer) writeRest(ctx context.Context, r loop.Ruling) error {
 		if !alters {
 			return nil
 		}
-		rest := repair.RestOf(changes)
-		return &rest
+		return new(repair.RestOf(changes))
 	})
 	if rest == nil {
 		return err
 	}
-	g, done, err := s.tree.Root().Borrow()
-	if err != nil {
-		return err
-	}
-	defer done()
 	if len(rest.Changes) == 0 {
-		return g.FS.RemoveNote(restNote)
+		return s.withRoot(func(g *worktree.OpenedRoot) error { return g.FS.RemoveNote(restNote) })
 	}
 	b, err := json.Marshal(rest)
 	if err != nil {
 		return err
 	}
-	return g.FS.WriteNote(restNote, b)
+	return s.withRoot(func(g *worktree.OpenedRoot) error { return g.FS.WriteNote(restNote, b) })
 }
 
 // readRest returns what a restore has left in a shared tree.

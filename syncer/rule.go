@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"sync"
+	"sync/atomic"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -15,36 +16,15 @@ import (
 // rulings are the operators' decisions that wait for the loop's answer. Safe for
 // concurrent use.
 type rulings struct {
-	mu      sync.Mutex
-	last    uint64
-	waiting map[uint64]chan int
-}
-
-func (r *rulings) begin() (id uint64, answer chan int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.waiting == nil {
-		r.waiting = map[uint64]chan int{}
-	}
-	r.last++
-	answer = make(chan int, 1)
-	r.waiting[r.last] = answer
-	return r.last, answer
+	last    atomic.Uint64
+	waiting sync.Map // of chan int, by id
 }
 
 func (r *rulings) answer(e loop.Ruled) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if answer := r.waiting[e.ID]; answer != nil {
+	waiting, _ := r.waiting.LoadAndDelete(e.ID)
+	if answer, ok := waiting.(chan int); ok {
 		answer <- e.Paths
-		delete(r.waiting, e.ID)
 	}
-}
-
-func (r *rulings) end(id uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.waiting, id)
 }
 
 // Rule carries out an operator's decision about held paths and everything below
@@ -89,18 +69,12 @@ func (s *Syncer) Rule(ctx context.Context, verb loop.Verb, paths ...manifest.Pat
 
 // postRuling gives the loop a decision, and returns on how many paths it has an effect.
 func (s *Syncer) postRuling(ctx context.Context, r loop.Ruling) (int, error) {
-	id, answer := s.rulings.begin()
-	defer s.rulings.end(id)
-	r.ID = id
+	answer := make(chan int, 1)
+	r.ID = s.rulings.last.Add(1)
+	s.rulings.waiting.Store(r.ID, answer)
+	defer s.rulings.waiting.Delete(r.ID)
 	s.inbox.post(r)
-	select {
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	case <-s.closed:
-		return 0, ErrClosed
-	case n := <-answer:
-		return n, nil
-	}
+	return receive(ctx, s.closed, answer)
 }
 
 // SetDeleteLimit replaces the limit of the deletion guard. It does not wait for the loop.

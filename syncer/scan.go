@@ -90,12 +90,8 @@ func (sc *scanner) wait(ctx context.Context, ticket uint64) error {
 		if over {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-sc.s.closed:
-			return ErrClosed
-		case <-next:
+		if _, err := receive(ctx, sc.s.closed, next); err != nil {
+			return err
 		}
 	}
 }
@@ -110,8 +106,6 @@ func (sc *scanner) status() ScanStatus {
 // delay a complete scan that is due.
 func (sc *scanner) run(ctx context.Context) {
 	ended := time.Now() // end of the last complete scan
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for ctx.Err() == nil {
 		now := time.Now()
 		next := ended.Add(sc.pause())
@@ -134,11 +128,10 @@ func (sc *scanner) run(ctx context.Context) {
 		if !sc.retryAt.IsZero() && sc.retryAt.Before(next) {
 			next = sc.retryAt
 		}
-		timer.Reset(time.Until(next))
 		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
-		case <-timer.C:
+		case <-time.After(time.Until(next)):
 		case <-sc.wake:
 		}
 	}

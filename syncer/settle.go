@@ -94,23 +94,16 @@ func (s *Syncer) until(ctx context.Context, ok func(*loop.Loop) bool) error {
 		next := s.rounds.Next() // before the question, so that no round is missed
 		start := time.Now()
 		reached, err := ask(ctx, s, ok)
-		if err != nil {
+		if err != nil || reached {
 			return err
-		}
-		if reached {
-			return nil
 		}
 		// With work on many paths the question itself takes the loop's time. The
 		// pause limits it to a fifth of that time.
 		if err := wait.For(ctx, 4*time.Since(start)); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-s.closed:
-			return ErrClosed
-		case <-next:
+		if _, err := receive(ctx, s.closed, next); err != nil {
+			return err
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/vfs/errorfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // mountLog is the log's part of mounts for boxes that share a root.
@@ -50,7 +51,7 @@ func (b *mountLog) change(fn func(*detectors)) {
 	b.hub.mu.Lock()
 	defer b.hub.mu.Unlock()
 	for _, ch := range b.hub.watch {
-		sendToken(ch)
+		wait.Signal(ch).Send()
 	}
 }
 

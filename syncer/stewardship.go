@@ -111,12 +111,7 @@ func (s *Syncer) question(ask func(vfs.Shared) error) (err error) {
 		s.noteCheck.failed.Store(err != nil && !errors.Is(err, worktree.ErrNotSteward))
 		s.noteCheck.pending.Store(0)
 	}()
-	g, done, err := s.tree.Root().Borrow()
-	if err != nil {
-		return err
-	}
-	defer done()
-	return ask(g.FS)
+	return s.withRoot(func(g *worktree.OpenedRoot) error { return ask(g.FS) })
 }
 
 // checkNote is checkBeat on a given root.
@@ -182,12 +177,11 @@ func (s *Syncer) mayWrite() error {
 // Steady reports whether this node could be the steward of its tree's mount. For
 // that, its root must be usable and must answer.
 func (s *Syncer) Steady() bool {
-	lost, _ := s.tree.Root().State()
 	s.mounts.mu.Lock()
 	refuses := s.mounts.refuses
 	s.mounts.mu.Unlock()
 	since := s.noteCheck.pending.Load()
-	return !refuses && lost == "" && !s.noteCheck.failed.Load() && (since == 0 || s.clock()-since < int64(hangTimeout))
+	return !refuses && s.hasRoot() && !s.noteCheck.failed.Load() && (since == 0 || s.clock()-since < int64(hangTimeout))
 }
 
 // clock returns the time since the Syncer was opened, which no clock change

@@ -187,12 +187,11 @@ func (s *Syncer) Run(ctx context.Context) error {
 	var last sync.WaitGroup
 	last.Go(func() { s.tree.RunRecords(persisting) })
 
-	damaged := make(chan error, 1)
+	var damaged error
 	wg.Go(func() {
 		select {
 		case <-ctx.Done():
-		case err := <-s.tree.Damaged():
-			damaged <- err
+		case damaged = <-s.tree.Damaged():
 			cancel()
 		}
 	})
@@ -203,12 +202,11 @@ func (s *Syncer) Run(ctx context.Context) error {
 	s.background.Wait()
 	stopPersisting() // last, because all others hand their results to it
 	last.Wait()
-	select {
-	case err := <-damaged:
-		return fmt.Errorf("tree %s: %w; start the node again: it sets the damaged file aside, and holds files that differ from the committed ones", s.cfg.Tree, err)
-	default:
-		return nil
+	if damaged != nil {
+		return fmt.Errorf("tree %s: %w; start the node again: it sets the damaged file aside, "+
+			"and holds files that differ from the committed ones", s.cfg.Tree, damaged)
 	}
+	return nil
 }
 
 // Close closes root and records. Run must have returned.
@@ -368,10 +366,15 @@ func (s *Syncer) Hint(paths ...manifest.Path) { s.inbox.hint(paths...) }
 func ask[T any](ctx context.Context, s *Syncer, fn func(*loop.Loop) T) (answer T, err error) {
 	answers := make(chan T, 1)
 	s.inbox.call(func(l *loop.Loop) { answers <- fn(l) })
+	return receive(ctx, s.closed, answers)
+}
+
+// receive waits for an answer until ctx ends or the Syncer is closed.
+func receive[T any](ctx context.Context, closed <-chan struct{}, answers <-chan T) (answer T, err error) {
 	select {
 	case <-ctx.Done():
 		return answer, ctx.Err()
-	case <-s.closed:
+	case <-closed:
 		return answer, ErrClosed
 	case answer = <-answers:
 		return answer, nil

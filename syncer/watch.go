@@ -135,16 +135,11 @@ func (w *watcher) close() error {
 
 // run reads events until ctx ends.
 func (w *watcher) run(ctx context.Context) {
-	closed := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() { // ends a waiting read
-		defer close(closed)
-		_ = w.close()
-	})
-	w.readAll(ctx)
-	if !stop() {
-		<-closed
-	}
-	_ = w.close()
+	var reading sync.WaitGroup
+	reading.Go(func() { w.readAll(ctx) })
+	<-ctx.Done()
+	_ = w.close() // ends a waiting read
+	reading.Wait()
 }
 
 // readAll reads from the current notifier.
@@ -228,11 +223,7 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 // takeRoot handles an event about the root itself. Events about other directories
 // come from their parents.
 func (w *watcher) takeRoot(ev fileEvent) {
-	if !ev.op.Has(fsnotify.Remove | fsnotify.Rename | fsnotify.Create) {
-		return
-	}
-	if g, done, err := w.s.tree.Root().Borrow(); err == nil {
-		_ = w.s.tree.Root().Verify(g) // informs all users
-		done()
+	if ev.op.Has(fsnotify.Remove | fsnotify.Rename | fsnotify.Create) {
+		_ = w.s.verifyRoot() // informs all users
 	}
 }

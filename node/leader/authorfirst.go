@@ -173,13 +173,7 @@ func (t *trial) chooseFirst(r manifest.Rollout, gateways []Gateway, upTo manifes
 		return RolloutStep{Action: machine.RolloutFinish}
 	}
 	first := slices.MinFunc(fit, func(a, b Gateway) int {
-		if order := cmp.Compare(t.authored(b.ID), t.authored(a.ID)); order != 0 || a.drained == b.drained {
-			return cmp.Or(order, cmp.Compare(a.Name, b.Name))
-		}
-		if a.drained {
-			return 1
-		}
-		return -1
+		return cmp.Or(cmp.Compare(t.authored(b.ID), t.authored(a.ID)), lastIf(a.drained)-lastIf(b.drained), cmp.Compare(a.Name, b.Name))
 	})
 	return RolloutStep{Action: machine.RolloutRelease, Nodes: []string{first.ID}, upTo: upTo}
 }

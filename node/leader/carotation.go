@@ -67,8 +67,7 @@ func NextCAStep(a machine.Authorities, members []CAMember) (step caStep, waits, 
 type caLog interface {
 	leaderLog
 	Authorities() machine.Authorities
-	ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error)
-	Format() uint32
+	seatLog
 }
 
 // CARotation replaces the CA step by step. Each step follows from the log and from what

@@ -14,8 +14,7 @@ import (
 type formatLog interface {
 	leaderLog
 	Members() []cluster.Member
-	Format() uint32
-	ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error)
+	seatLog
 }
 
 // FormatUpgrade raises the format of the log as soon as every member has announced that

@@ -174,15 +174,14 @@ func (s RolloutStep) Spare(v manifest.View, was *manifest.Manifest) RolloutStep 
 		return s
 	}
 	var d manifest.Deletions
-	v.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
+	for p, n := range v.Manifest.All {
 		if n.Entry.IsLeaf() {
 			d.Present++
 			if was.Entry(p).Absent() {
 				d.Pending++
 			}
 		}
-		return true
-	})
+	}
 	few := v.Rollout != nil && v.Rollout.Rules.AuthorFirst && d.Pending <= fewFiles
 	if !few && manifest.MassDeletion(mostDeleted, d) {
 		why := fmt.Sprintf("%s; to take it back would delete %d of %d files", s.Why, d.Pending, d.Present)

@@ -232,12 +232,7 @@ func (e electorate) calm() bool {
 // prefers the newest member, and takes the leader last because that costs an election.
 func (e electorate) dispensable(voters []Standing) (found Standing, ok bool) {
 	for _, m := range voters {
-		ready := 0
-		for _, o := range e.members {
-			if o.Role == cluster.Voter && o.ID != m.ID && o.Ready {
-				ready++
-			}
-		}
+		ready := len(pick(e.members, func(o Standing) bool { return o.Role == cluster.Voter && o.ID != m.ID && o.Ready }))
 		if ready >= machine.Majority(e.count.all-1) && !strandsContent(e.members, m) && (!ok || !m.Leads) {
 			found, ok = m, true
 		}

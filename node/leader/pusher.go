@@ -34,23 +34,19 @@ func NextPusher(t cluster.Target, members []Pusher) (cluster.NodeID, bool) {
 	if present && !failing {
 		return "", false
 	}
-	var may []Pusher
-	for _, m := range members {
-		if m.Alive && m.ID != t.Pusher && !(present && m.Tried) {
-			may = append(may, m)
-		}
-	}
+	may := slices.DeleteFunc(slices.Clone(members), func(m Pusher) bool { return !m.Alive || m.ID == t.Pusher || present && m.Tried })
 	if len(may) == 0 {
 		return "", false
 	}
 	best := slices.MinFunc(may, func(a, b Pusher) int {
-		return cmp.Or(cmp.Compare(tried(a), tried(b)), cmp.Compare(a.Load, b.Load), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(lastIf(a.Tried), lastIf(b.Tried)), cmp.Compare(a.Load, b.Load), cmp.Compare(a.ID, b.ID))
 	})
 	return best.ID, true
 }
 
-func tried(p Pusher) int {
-	if p.Tried {
+// lastIf returns a sort key.
+func lastIf(last bool) int {
+	if last {
 		return 1
 	}
 	return 0

@@ -43,10 +43,8 @@ func NextSteward(s cluster.Shares, m cluster.Mount, life func(cluster.NodeID) Li
 }
 
 func rank(s cluster.Shares, id cluster.NodeID) int {
-	if g, _ := s.Of(id); g.Joiner {
-		return 1
-	}
-	return 0
+	g, _ := s.Of(id)
+	return lastIf(g.Joiner)
 }
 
 // unanswered reports whether a node whose nonce g reads may still work in that

@@ -170,9 +170,7 @@ func (t *trial) lastChange(rev manifest.Revision) manifest.Revision {
 // noteRemovals remembers the gateways that left the cluster without a known good health, because
 // the state machine forgets them.
 func (t *trial) noteRemovals(r manifest.Rollout, members []cluster.Member) {
-	isMember := func(id string) bool {
-		return slices.ContainsFunc(members, func(m cluster.Member) bool { return string(m.ID) == id })
-	}
+	isMember := func(id string) bool { return cluster.Contains(members, cluster.NodeID(id)) }
 	if r.State == manifest.RolloutPaused { // a person decides
 		clear(t.removed)
 		return

@@ -106,9 +106,7 @@ func (f Facts) Reasons() (why []string) {
 	if len(f.Closed) > 0 {
 		say("not open yet: tree %s", strings.Join(f.Closed, ", "))
 	}
-	for _, loop := range f.Stuck {
-		say("%s", loop)
-	}
+	why = append(why, f.Stuck...)
 	if alone := f.alone(); alone != "" && !f.Removed {
 		say("%s", alone)
 	}

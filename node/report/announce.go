@@ -2,7 +2,6 @@ package report
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -21,15 +20,12 @@ const (
 	maxReason = 200
 )
 
-// announcedReadiness is what a hello says about /readyz. A hello must not wait for the trees.
-type announcedReadiness struct{ last atomic.Pointer[ready.Verdict] }
-
 // AnnounceReadiness keeps the readiness in this node's hellos current until ctx ends.
 func (r *Report) AnnounceReadiness(ctx context.Context) error {
 	for {
 		pulse.Busy(ctx, pulse.Short)
 		v, interval := r.readiness(), readyInterval
-		r.announced.last.Store(&v)
+		r.announced.Store(&v)
 		if len(v.Unready) > 0 && time.Since(r.Started) < time.Minute {
 			interval = unreadyInterval
 		}
@@ -45,7 +41,7 @@ func (r *Report) AnnounceReadiness(ctx context.Context) error {
 // lastReadiness returns why this node was last found not ready, or "" if it was ready, and what
 // its gateway lacked then.
 func (r *Report) lastReadiness() (unready string, lacks *pb.Shortfall) {
-	switch v := r.announced.last.Load(); {
+	switch v := r.announced.Load(); {
 	case v != nil && len(v.Unready) == 0 && r.Drained(): // the next drain must not count on this node
 		return firstReason(ready.Facts{Drained: true}.Reasons()), nil
 	case v != nil:

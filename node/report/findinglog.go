@@ -10,6 +10,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // diagnoseInterval is how often the daemon diagnoses itself for its log.
@@ -20,11 +21,7 @@ const diagnoseInterval = 10 * time.Second
 func (r *Report) LogFindings(ctx context.Context, logger *slog.Logger) error {
 	log := findingLog{logger: logger}
 	// Begin at a tick of the shared clock, so that the first two diagnoses are a whole interval apart.
-	select {
-	case <-ctx.Done():
-		return nil
-	case <-periodic.Next(diagnoseInterval):
-	}
+	_ = wait.For(ctx, periodic.UntilNext(diagnoseInterval)) // Every notices the end of ctx
 	periodic.Every(ctx, diagnoseInterval, func() {
 		if s := r.Diagnosed(ctx); ctx.Err() == nil {
 			log.update(ctx, certainFindings(s))
@@ -62,13 +59,8 @@ func (k findingKey) attrs() []slog.Attr {
 	return withValues(slog.String("code", string(k.code)), slog.String("tree", k.tree), slog.String("member", k.member))
 }
 
-func withValues(all ...slog.Attr) (out []slog.Attr) {
-	for _, a := range all {
-		if a.Value.String() != "" {
-			out = append(out, a)
-		}
-	}
-	return out
+func withValues(all ...slog.Attr) []slog.Attr {
+	return slices.DeleteFunc(all, func(a slog.Attr) bool { return a.Value.String() == "" })
 }
 
 // findingLog logs a finding once two diagnoses in a row have it, so an election or a restart

@@ -2,7 +2,6 @@ package report
 
 import (
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -39,15 +38,12 @@ func (r *Report) emptyBesideAnother() bool {
 		return false
 	}
 	for _, t := range r.Log.Trees() {
-		empty := true
 		if view, known := r.Log.View(t.Name); known {
-			view.Manifest.All(func(_ manifest.Path, n manifest.Node) bool {
-				empty = !n.Entry.HasContent()
-				return empty
-			})
-		}
-		if !empty {
-			return false
+			for _, n := range view.Manifest.All {
+				if n.Entry.HasContent() {
+					return false
+				}
+			}
 		}
 	}
 	return true

@@ -83,7 +83,7 @@ type Report struct {
 	Drained       func() bool // reports whether an operator wants no traffic here
 	Gateways      leader.Gateways
 
-	announced announcedReadiness
+	announced atomic.Pointer[ready.Verdict] // what a hello says about /readyz, because it must not wait for the trees
 	ready     readyState
 	parts     []func(*status.Status)
 }

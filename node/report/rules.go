@@ -18,8 +18,7 @@ type memberRules struct {
 // rulesOf returns the rules of a tree on all members that have reported them, the
 // oldest member first. Members of older versions do not report rules.
 func (r *Report) rulesOf(tree string) (all []memberRules) {
-	members := slices.Clone(r.Members.All())
-	slices.SortFunc(members, func(a, b cluster.Member) int {
+	members := slices.SortedFunc(slices.Values(r.Members.All()), func(a, b cluster.Member) int {
 		return cmp.Or(cmp.Compare(a.Joined, b.Joined), cmp.Compare(a.ID, b.ID))
 	})
 	for _, m := range members {

@@ -68,8 +68,7 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 		s.Leader = string(leader)
 	} else {
 		silence, _ := r.History.Silence(time.Now())
-		seconds := silence.Round(time.Millisecond).Seconds()
-		s.LeaderSilence = &seconds
+		s.LeaderSilence = new(silence.Round(time.Millisecond).Seconds())
 	}
 	s.Feeds = r.Feeder.Children()
 	if s.Upstream = r.upstream(); s.Upstream != "" {
@@ -153,15 +152,10 @@ func (r *Report) role(members []cluster.Member) string {
 // roleWord returns a role as the status shows it. A member that Raft does not know yet is
 // about to become a non-voter. A voter without a tree is a witness.
 func roleWord(m cluster.Member) string {
-	switch {
-	case m.Role == cluster.Voter && m.Witness:
+	if m.Role == cluster.Voter && m.Witness {
 		return "witness"
-	case m.Role == cluster.Follower:
-		return string(cluster.Follower)
-	case m.Role == "":
-		return string(cluster.NonVoter)
 	}
-	return string(m.Role)
+	return string(cmp.Or(m.Role, cluster.NonVoter))
 }
 
 func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.MemberStatus {
@@ -176,9 +170,6 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 		Unwritable: h.State.GetUnwritable(), TimedOut: !alive && transport.TimedOut(h.Err),
 		Votes: m.Role == cluster.Voter, Chosen: string(m.Wish), Content: h.State.GetContent(), Missing: h.State.GetMissing(), Nowhere: h.State.GetLacks(),
 		Format: max(m.Format, machine.Format), Leader: h.State.GetLeader(), Stuck: h.State.GetStuck(), Upstream: h.State.GetUpstream(), Work: heardWork(h.State.GetWork()),
-	}
-	if alive {
-		st.Diverged = divergenceStatus(h.State.GetCheck())
 	}
 	for _, t := range h.State.GetTrees() {
 		st.Held, st.Conflicts = st.Held+t.GetHeld(), st.Conflicts+t.GetConflicts()
@@ -206,8 +197,7 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 		st.LastSeen = &seen
 	}
 	if !alive {
-		since := r.Peers.SilentSince(m.ID)
-		st.DeadSince, st.ResyncOnly = &since, r.betweenResyncs(m)
+		st.DeadSince, st.ResyncOnly = new(r.Peers.SilentSince(m.ID)), r.betweenResyncs(m)
 	}
 	if h.Err != nil && !alive {
 		st.Error = strings.ReplaceAll(h.Err.Error(), context.DeadlineExceeded.Error(), "no answer in time")
@@ -216,6 +206,7 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 		st.AnsweredBy = string(other.Have)
 	}
 	if alive {
+		st.Diverged = divergenceStatus(h.State.GetCheck())
 		st.Unready = h.State.GetUnready()
 		st.ReadyLacking = readyLacking(st.Unready == "", h.State.GetShortfall().GetEntries())
 	}
@@ -223,8 +214,7 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 		st.OneWay = err.Error()
 	}
 	if ahead, known := r.Peers.ClockAhead(m.ID); known {
-		seconds := ahead.Round(time.Millisecond).Seconds()
-		st.ClockAhead = &seconds
+		st.ClockAhead = new(ahead.Round(time.Millisecond).Seconds())
 	}
 	if m.ID == r.File.Node {
 		st.Applied, st.Version = uint64(r.Applied(ctx)), r.Version
@@ -311,10 +301,8 @@ func (r *Report) followersAlone(tree, mount string) string {
 		if m.ID != mount || len(m.Members) == 0 {
 			continue
 		}
-		for _, id := range m.Members {
-			if !r.Log.Follows(id) {
-				return ""
-			}
+		if slices.ContainsFunc(m.Members, func(id cluster.NodeID) bool { return !r.Log.Follows(id) }) {
+			return ""
 		}
 		name, _ := r.Log.Member(m.Members[0])
 		return "only observers have this directory, and an observer cannot be its steward, so changes from other nodes do not arrive. " +
@@ -347,12 +335,8 @@ func preset(name string) string {
 // raftState is this node's part in Raft right now.
 func (r *Report) raftState() string {
 	switch s := r.Log.Stats()["state"]; s {
-	case "Leader":
-		return "leader"
-	case "Candidate":
-		return "candidate"
-	case "Shutdown":
-		return "shutdown"
+	case "Leader", "Candidate", "Shutdown":
+		return strings.ToLower(s)
 	}
 	return "follower"
 }

@@ -80,8 +80,7 @@ func (m *AncestorMap) Set(p manifest.Path, a Ancestor) { m.set(p, a, nil) }
 func (m *AncestorMap) set(p manifest.Path, a Ancestor, committed *manifest.Node) {
 	node := a.Node()
 	if committed == nil || *committed != node {
-		own := node
-		committed = &own
+		committed = new(node)
 	}
 	is := ancestorItem{p, newStoredAncestor(committed, a.Stamp)}
 	was, _ := m.tree.SetHint(is, &m.hint)

@@ -46,12 +46,11 @@ func (l *Loop) peerBack() {
 		return
 	}
 	clear(l.fetches.failures)
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		if w.state == waiting && w.trouble.failing != "" {
 			l.ready.add(w.path)
 		}
-		return true
-	})
+	}
 }
 
 func (l *Loop) fetched(ev Fetched) {
@@ -88,17 +87,10 @@ func (l *Loop) fetchEnded(d manifest.Digest, paths []manifest.Path, have bool) {
 // stageRemovals stages the removal of directories in which nothing is left to wait
 // for.
 func (l *Loop) stageRemovals() {
-	paths := l.steps.leaving.sorted()
-	slices.Reverse(paths)
-	for _, p := range paths {
+	stays := func(w *work) bool { return w.state != staged && w.state != applying || w.step.Op != Remove }
+	for _, p := range slices.Backward(l.steps.leaving.sorted()) {
 		w := l.works.get(p)
-		blocked := false
-		l.works.under(p, func(below *work) bool {
-			going := below.state == staged || below.state == applying
-			blocked = !going || below.step.Op != Remove
-			return !blocked
-		})
-		if blocked {
+		if l.works.anyUnder(p, stays) {
 			continue
 		}
 		l.steps.leaving.drop(p)

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"slices"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -127,12 +128,8 @@ func (l *Loop) postponeCreation(c manifest.Commit, ch manifest.Committed) bool {
 // onlyCreates reports whether c is an ordinary commit of another node that has only new paths. The
 // changes of other commits must stay together, such as the two names of a renamed file.
 func (l *Loop) onlyCreates(c manifest.Commit) bool {
-	for _, ch := range c.Changes {
-		if !ch.Old.Entry.Absent() {
-			return false
-		}
-	}
-	return c.ID.Node != l.cfg.Self && c.TakesBack == 0
+	replaces := func(ch manifest.Committed) bool { return !ch.Old.Entry.Absent() }
+	return c.ID.Node != l.cfg.Self && c.TakesBack == 0 && !slices.ContainsFunc(c.Changes, replaces)
 }
 
 // admitPortion takes the next portion from the backlog when few works are left, and reports whether it

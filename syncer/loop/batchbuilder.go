@@ -142,9 +142,6 @@ func (b *batch) full(c Config) bool {
 }
 
 func (b *batch) add(c manifest.Change) {
-	if b.in == nil {
-		b.in = pathSet{}
-	}
 	b.in.add(c.Path)
 	b.changes = append(b.changes, c)
 	b.bytes += logBytes(c)
@@ -200,7 +197,7 @@ func (bb *batchBuilder) cleared(p manifest.Path, b *batch) bool {
 func (bb *batchBuilder) notEmptied(w *work, d manifest.Entry, whyHeld string, b *batch) {
 	switch {
 	case bb.holdWithContent(w, d, whyHeld, b):
-	case !bb.l.location.steward(w.path) && (bb.l.works.doubtsBelow(w.path) || bb.idleBelow(w.path)):
+	case !bb.l.location.steward(w.path) && (bb.l.works.anyUnder(w.path, (*work).longDoubtful) || bb.idleBelow(w.path)):
 		c, _ := bb.l.view.Manifest.Get(w.path)
 		bb.l.leaveToSteward(w, c) // the steward holds or restores its content
 	case bb.l.cfg.Ignore.MatchBelow(bb.l.view.Manifest, w.path):

@@ -102,9 +102,6 @@ func (r *refusals) keepApproval(p manifest.Path, rulings map[manifest.Path]Verb)
 		return
 	}
 	delete(rulings, p)
-	if r.approved == nil {
-		r.approved = pathSet{}
-	}
 	r.approved.add(p)
 }
 
@@ -306,9 +303,9 @@ func (l *Loop) Unchecked() []manifest.Change {
 
 // proposedLosses returns by how many files the running proposals shrink the tree, apart from some changes in path order.
 func (l *Loop) proposedLosses(besides []manifest.Change) (lost int) {
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		if w.state != proposed {
-			return true
+			continue
 		}
 		if !hasChange(besides, w.path) && l.view.Manifest.Entry(w.path).IsLeaf() {
 			lost++
@@ -316,8 +313,7 @@ func (l *Loop) proposedLosses(besides []manifest.Change) (lost int) {
 		if w.proposal.entry.IsLeaf() {
 			lost--
 		}
-		return true
-	})
+	}
 	return max(0, lost)
 }
 

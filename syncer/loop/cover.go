@@ -31,14 +31,13 @@ func (l *Loop) addCover(dir manifest.Path) {
 		return
 	}
 	l.notes.covers.add(dir)
-	l.works.under(dir, func(w *work) bool {
+	for w := range l.works.under(dir) {
 		if w.state == lookDue {
 			l.lookNow(w)
 		} else {
 			l.ready.add(w.path)
 		}
-		return true
-	})
+	}
 }
 
 // dropCover records that the cover at dir is gone. Everything that it hid is
@@ -48,14 +47,10 @@ func (l *Loop) dropCover(dir manifest.Path) {
 		return
 	}
 	l.notes.covers.drop(dir)
-	var hidden []manifest.Path
 	for p, n := range l.notes.under(dir) {
 		if n.Guard == GuardHidden {
-			hidden = append(hidden, p)
+			l.hint(p)
 		}
-	}
-	for _, p := range hidden {
-		l.hint(p)
 	}
 }
 
@@ -80,14 +75,9 @@ func (l *Loop) skipCovered(w *work, f *pathFacts) bool {
 
 // volumeAbove returns the nearest directory above p that has a file system of its own.
 func (l *Loop) volumeAbove(p manifest.Path) Volume {
-	if len(l.volumes) == 0 {
-		return Volume{}
-	}
-	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
-		if l.volumes.has(dir) {
-			a, _ := l.anc.Get(dir)
-			return Volume{Dir: dir, Stamp: a.Stamp}
-		}
+	if dir, ok := l.volumes.nearestAbove(p); ok {
+		a, _ := l.anc.Get(dir)
+		return Volume{Dir: dir, Stamp: a.Stamp}
 	}
 	return Volume{}
 }
@@ -108,9 +98,8 @@ func (l *Loop) acceptVolumes() {
 
 // hidesAnything reports whether something below a cover is held, or is still
 // being worked on.
-func (l *Loop) hidesAnything(cover manifest.Path) (hides bool) {
-	l.works.under(cover, func(*work) bool { hides = true; return false })
-	if hides || l.works.backlog.hasAtOrUnder(cover) {
+func (l *Loop) hidesAnything(cover manifest.Path) bool {
+	if l.works.anyUnder(cover, func(*work) bool { return true }) || l.works.backlog.hasAtOrUnder(cover) {
 		return true
 	}
 	for _, n := range l.notes.under(cover) {

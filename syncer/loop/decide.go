@@ -283,7 +283,7 @@ func (l *Loop) wakeAround(w *work) {
 		}
 	}
 	noDir := w.seen() && !w.obs.Entry.IsDir()
-	l.works.under(w.path, func(below *work) bool {
+	for below := range l.works.under(w.path) {
 		switch {
 		case below.state != waiting || below.path.Dir() != w.path:
 		case noDir:
@@ -291,18 +291,16 @@ func (l *Loop) wakeAround(w *work) {
 		default:
 			l.ready.add(below.path)
 		}
-		return true
-	})
+	}
 }
 
 // wakeBelow decides again about what waits for a directory.
 func (l *Loop) wakeBelow(dir *work) {
-	l.works.under(dir.path, func(w *work) bool {
+	for w := range l.works.under(dir.path) {
 		if w.state == waiting && w.path.Dir() == dir.path {
 			l.ready.add(w.path)
 		}
-		return true
-	})
+	}
 }
 
 // wait stops the work on a path until another path wakes it. The timer is a safety

@@ -72,8 +72,6 @@ func (g *deletionGuard) add(p manifest.Path, now time.Time) {
 	}
 }
 
-func (g *deletionGuard) drop(p manifest.Path) { g.candidates.drop(p) }
-
 // void drops what was seen in a root that is lost. Its committed deletions still
 // count.
 func (g *deletionGuard) void() {

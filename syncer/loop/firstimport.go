@@ -30,9 +30,6 @@ func newFirstImport(cfg Config, st State) firstImport {
 	im := firstImport{open: cfg.WholeImport && st.importing(cfg.Adopt)}
 	for p, n := range st.Notes {
 		if n.Reason().Import {
-			if im.paths == nil {
-				im.paths = pathSet{}
-			}
 			im.paths.add(p)
 		}
 	}
@@ -53,11 +50,10 @@ func (im *firstImport) begin(works *workMap) {
 		return
 	}
 	paths, size := pathSet{}, 0
-	works.each(func(w *work) bool {
+	for w := range works.each {
 		paths.add(w.path)
 		size += changeOverhead + len(w.path)
-		return true
-	})
+	}
 	if size <= maxImportBytes {
 		im.paths, im.large = paths, false
 		im.resume()

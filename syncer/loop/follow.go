@@ -129,26 +129,21 @@ func (l *Loop) replacedAbove(p manifest.Path) bool {
 
 // wakeReplaced decides again the paths below dir that wait to be proposed.
 func (l *Loop) wakeReplaced(dir manifest.Path) {
-	l.works.under(dir, func(w *work) bool {
+	for w := range l.works.under(dir) {
 		queued := l.proposals.small.has(w.path) || l.proposals.links.has(w.path)
 		if w.state == waiting && !l.steps.leaving.has(w.path) && l.replacedAbove(w.path) || queued {
 			l.ready.add(w.path)
 		}
-		return true
-	})
+	}
 }
 
 // wakeHeld asks for a look at every held path below dir. They are saved as conflicts, because
 // a file takes the directory's place.
 func (l *Loop) wakeHeld(dir manifest.Path) {
-	var held []manifest.Path
 	for p, n := range l.notes.under(dir) {
 		if (!n.Entry.Absent() || n.Guard == GuardJoiner) && l.works.get(p) == nil {
-			held = append(held, p)
+			l.hint(p)
 		}
-	}
-	for _, p := range held {
-		l.hint(p)
 	}
 }
 

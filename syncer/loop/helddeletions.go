@@ -56,9 +56,6 @@ func (h *heldDeletions) keep(pending map[manifest.Path]deletionStage) {
 
 // ruled records a decision about a held deletion. byNodes is true if most nodes have made the same deletion.
 func (h *heldDeletions) ruled(p manifest.Path, byNodes bool, now time.Time) {
-	if h.agreed == nil {
-		h.agreed = pathSet{}
-	}
 	if h.agreed.drop(p); byNodes {
 		h.agreed.add(p)
 	}

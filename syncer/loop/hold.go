@@ -44,7 +44,6 @@ func (l *Loop) holdUnseen(w *work) {
 func (l *Loop) holdBack(w *work, g Guard, why string, d manifest.Entry) {
 	c, _ := l.view.Manifest.Get(w.path)
 	l.note(w.path, Note{Guard: g, Why: why, Entry: d, Base: c.Revision})
-	l.unqueue(w)
 	w.news.pending = 0
 	l.finish(w)
 }

@@ -90,20 +90,15 @@ const maxRechecks = 4
 // recheckBusy looks at the paths that were busy, and counts them as unsettled until a look has
 // found that they still are. It also ends the delay of the temporary names that exist now.
 func (l *Loop) recheckBusy() {
-	var paths []manifest.Path
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		w.proposal.urgent = true
 		if w.proposal.delayed {
 			l.lookNow(w)
 		}
 		if w.trouble.tries > 0 && !w.proposal.failed && (w.state == lookDue || w.state == looking) {
-			paths = append(paths, w.path)
+			l.works.get(w.path).trouble.rechecks = maxRechecks // get counts it again
+			l.writerGone(w.path)
 		}
-		return true
-	})
-	for _, p := range paths {
-		l.works.get(p).trouble.rechecks = maxRechecks
-		l.writerGone(p)
 	}
 }
 
@@ -112,22 +107,21 @@ func (l *Loop) lookNow(w *work) {
 	l.unqueue(w)
 	l.enter(w, lookDue)
 	w.at = time.Time{}
-	l.looks.add(w.path)
+	l.looks.due.add(w.path)
 }
 
 // unqueue cancels what was prepared for a path, because it must be looked at again.
 func (l *Loop) unqueue(w *work) {
 	l.proposals.drop(w.path)
 	l.steps.drop(w.path)
-	l.deletions.drop(w.path)
+	l.deletions.candidates.drop(w.path)
 }
 
 // lookLater asks for a look after a pause.
 func (l *Loop) lookLater(w *work, d time.Duration) {
 	l.unqueue(w)
 	l.enter(w, lookDue)
-	w.at = l.now.Add(d)
-	l.timers.add(w.at, w.path)
+	l.decideLater(w, d)
 	if _, known := l.firstFailure[w.path]; !known && w.trouble.why != "" {
 		l.firstFailure[w.path] = l.now
 	}
@@ -151,11 +145,7 @@ func (l *Loop) fireTimers() {
 	for _, w := range l.looks.temporary.takeDue(l.works, l.now, l.timers) {
 		l.lookNow(w)
 	}
-	for {
-		p, ok := l.timers.due(l.now)
-		if !ok {
-			break
-		}
+	for p, ok := l.timers.due(l.now); ok; p, ok = l.timers.due(l.now) {
 		w := l.works.get(p)
 		if w == nil || w.at.IsZero() || w.at.After(l.now) {
 			continue // an old timer
@@ -163,7 +153,7 @@ func (l *Loop) fireTimers() {
 		w.at = time.Time{}
 		switch {
 		case w.state == lookDue:
-			l.looks.add(p)
+			l.looks.due.add(p)
 		case w.state == waiting, w.seen():
 			l.lookNow(w) // the reason for waiting may be gone
 		default:
@@ -302,7 +292,7 @@ func (l *Loop) absenceConfirmed(w *work, obs Observation) bool {
 	if held && n.Entry.Absent() && !w.seenPresent && !l.refusals.unconfirmed.has(w.path) || l.rulings[w.path] != 0 {
 		return true // it has been missing for long, or an operator has decided
 	}
-	if _, covered := l.notes.coverAbove(w.path); covered {
+	if _, covered := l.notes.covers.nearestAbove(w.path); covered {
 		return true // it is held, not deleted
 	}
 	if l.location.sharedAt(w.path) && l.view.Tree != "" && l.view.Manifest.Entry(w.path).Absent() {

@@ -23,8 +23,6 @@ func newLookQueue() lookQueue {
 	return lookQueue{due: pathSet{}, backlog: newPathQueue(manifest.Order{}), temporary: temporaryNames{open: pathSet{}}}
 }
 
-func (q *lookQueue) add(p manifest.Path) { q.due.add(p) }
-
 // stateChanged keeps the number of running looks up to date.
 func (q *lookQueue) stateChanged(from, to state) {
 	if from == looking {

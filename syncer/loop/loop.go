@@ -138,13 +138,12 @@ func New(cfg Config, st State) *Loop {
 	if l.anc == nil {
 		l.anc = NewAncestorMap()
 	}
-	l.anc.All(func(p manifest.Path, a Ancestor) bool {
+	for p, a := range l.anc.All {
 		if a.Stamp.Volume != 0 {
 			l.volumes.add(p)
 		}
 		l.gap.agreed(a)
-		return true
-	})
+	}
 	l.gap.begin(l.location.LocationChanged)
 	return l
 }
@@ -279,12 +278,11 @@ func (l *Loop) emit(e Effect) { l.out = append(l.out, e) }
 // readyAll decides all paths again, except for those that wait for an answer or a look
 // first. After the scan of a new tree these are nearly all.
 func (l *Loop) readyAll() {
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		switch w.state {
 		case lookDue, looking, fetching, applying:
 		default:
 			l.ready.add(w.path)
 		}
-		return true
-	})
+	}
 }

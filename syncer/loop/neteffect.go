@@ -127,7 +127,7 @@ func (e netEffect) pending() map[manifest.Path]deletionStage {
 			add(p, heldBack)
 		}
 	}
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		removes := w.proposal.entry != nil && !w.proposal.entry.IsLeaf()
 		sent := removes && w.state == proposed
 		open := removes && w.proposal.failed && (!w.missingSince.IsZero() || w.obs.Entry.IsDir()) // its result is unknown
@@ -137,8 +137,7 @@ func (e netEffect) pending() map[manifest.Path]deletionStage {
 		} else if _, waits := l.deletions.holds.went[w.path]; waits && in[w.path] == 0 && w.obs.Result != Seen {
 			add(w.path, released)
 		}
-		return true
-	})
+	}
 	for p := range l.deletions.candidates {
 		add(p, candidate)
 	}
@@ -201,15 +200,14 @@ func (e netEffect) addNew(c *loss.Change, lastMissing time.Time) {
 // Nor does a file in the place of a directory, because it comes only after the deletions in there.
 func (e netEffect) incoming() pathSet {
 	l, in := e.l, pathSet{}
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		queued := l.proposals.small.has(w.path) || l.proposals.big.has(w.path) ||
 			l.proposals.links.has(w.path) && !l.groups.leadsToNewDir(w.path, w.obs.Entry.LinkTarget(), l.now)
 		sent := !l.location.sharedAt(w.path) && w.state == proposed
 		if (queued || sent) && e.seenLately(w.path) && !w.again && w.obs.Entry.IsLeaf() && l.view.Manifest.Entry(w.path).Absent() {
 			in.add(w.path)
 		}
-		return true
-	})
+	}
 	return in
 }
 

@@ -21,7 +21,6 @@ type noteMap struct {
 // newNoteMap takes over the saved notes, which may be nil.
 func newNoteMap(saved map[manifest.Path]Note) *noteMap {
 	m := &noteMap{byPath: saved, paths: newPathQueue(manifest.Order{}), covers: pathSet{}, unreadDirs: pathSet{}}
-	m.passed = pathSet{}
 	if saved == nil {
 		m.byPath = map[manifest.Path]Note{}
 	}
@@ -83,28 +82,10 @@ func (m *noteMap) under(dir manifest.Path) iter.Seq2[manifest.Path, Note] {
 	}
 }
 
-// coverAbove returns the nearest cover above p.
-func (m *noteMap) coverAbove(p manifest.Path) (cover manifest.Path, ok bool) {
-	if len(m.covers) == 0 {
-		return "", false
-	}
-	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
-		if m.covers.has(dir) {
-			return dir, true
-		}
-	}
-	return "", false
-}
-
 // unreadAbove returns the guard of the unread directory above p; empty: there is none.
 func (m *noteMap) unreadAbove(p manifest.Path) Guard {
-	if len(m.unreadDirs) == 0 {
-		return ""
-	}
-	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
-		if m.unreadDirs.has(dir) {
-			return m.byPath[dir].Guard
-		}
+	if dir, ok := m.unreadDirs.nearestAbove(p); ok {
+		return m.byPath[dir].Guard
 	}
 	return ""
 }

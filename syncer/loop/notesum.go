@@ -93,6 +93,6 @@ func (m *noteMap) underVolume(p manifest.Path, anc *AncestorMap) bool {
 	if a, _ := anc.Get(p); a.Stamp.Volume != 0 {
 		return true // the mounted file itself is missing
 	}
-	cover, _ := m.coverAbove(p)
+	cover, _ := m.covers.nearestAbove(p)
 	return m.byPath[cover].Guard == GuardVolume
 }

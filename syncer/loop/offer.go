@@ -284,10 +284,8 @@ func (l *Loop) endProposal(w *work) bool {
 		if l.location.sharedAt(w.path) && w.proposal.refused != manifest.Aborted {
 			w.onMount().beaten = *w.proposal.entry
 		}
-		if w.proposal.refused == manifest.NoParent {
-			if dir := w.path.Dir(); dir != "" {
-				l.hint(dir)
-			}
+		if dir := w.path.Dir(); w.proposal.refused == manifest.NoParent && dir != "" {
+			l.hint(dir)
 		}
 		l.lookLater(w, backoff.Delay(refusedDelay, maxRefusedDelay, int(w.trouble.setbacks)))
 		w.trouble.setbacks++
@@ -311,11 +309,7 @@ func (l *Loop) endProposal(w *work) bool {
 	if w.news.pending != 0 && c.Entry.Satisfies(*w.proposal.entry) {
 		w.news.pending = 0
 	}
-	if w.again {
-		l.lookNow(w)
-		return false
-	}
-	if w.obs.Result == Unfit { // it still exists, and is reported again
+	if w.again || w.obs.Result == Unfit { // an unfit file still exists, and is reported again
 		l.lookNow(w)
 		return false
 	}

@@ -34,7 +34,9 @@ func arrange(steps []Step, order manifest.Order) []stepRank {
 	slices.SortFunc(steps, func(a, b Step) int { return manifest.Compare(a.Path, b.Path) })
 	a := arrangement{order: order, steps: steps, places: make([]stepRank, len(steps))}
 	a.placeAlone()
-	a.placeLinks()
+	for i := range steps {
+		a.placeLink(i)
+	}
 	a.placeOldNames()
 	slices.SortFunc(a.places, stepRank.compare)
 	return a.places
@@ -96,10 +98,8 @@ func (a *arrangement) placeAlone() {
 		switch s.Op {
 		case Remove:
 			p.stage = removes
-			for dir := s.Path.Dir(); dir != "" && len(replaced) > 0; dir = dir.Dir() {
-				if replaced.has(dir) {
-					p.stage = makesRoom
-				}
+			if manifest.UnderAny(s.Path, replaced) {
+				p.stage = makesRoom
 			}
 		case PutDir:
 			p.stage = makesDir
@@ -110,14 +110,7 @@ func (a *arrangement) placeAlone() {
 	}
 }
 
-// placeLinks places each link after the steps at or below its target.
-func (a *arrangement) placeLinks() {
-	for i := range a.steps {
-		a.placeLink(i)
-	}
-}
-
-// placeLink places a link once, after the links to which it leads. Links that lead to
+// placeLink places a link once, after the steps at or below its target. Links that lead to
 // each other get the order in which they are met.
 func (a *arrangement) placeLink(i int) {
 	p, s := &a.places[i], a.steps[i]

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -49,9 +50,7 @@ func (r *earlierRules) ignored(p manifest.Path, e manifest.Entry) bool {
 // endEarlierRules forgets the earlier rules once all paths are decided, and reports whether it did.
 func (l *Loop) endEarlierRules() bool {
 	r := &l.earlier
-	if r.since.IsZero() {
-		r.since = l.now
-	}
+	r.since = cmp.Or(r.since, l.now)
 	if len(r.all) == 0 || l.now.Sub(r.since) < earlierRulesPeriod || l.gap.open || l.works.len() > 0 || l.readOnly.closed() {
 		return false
 	}

@@ -76,7 +76,7 @@ func (l *Loop) facts(w *work) pathFacts {
 	f.approvedAfterPowerLoss = approved && !l.progress.sameBoot
 	f.ownAncestor = f.ancestor.Author == l.cfg.Self
 	f.otherVersion = l.cameWithVersion(p, &f)
-	if cover, covered := l.notes.coverAbove(p); covered {
+	if cover, covered := l.notes.covers.nearestAbove(p); covered {
 		f.cover = coverFacts{path: cover, why: l.notes.at(cover).Why, ruled: l.rulings[cover] != 0}
 	}
 	if f.note.Guard == GuardMassDelete && f.committed.Entry.IsDir() {

@@ -2,6 +2,7 @@ package loop
 
 import (
 	"iter"
+	"maps"
 	"slices"
 
 	"github.com/tidwall/btree"
@@ -13,7 +14,30 @@ import (
 // depends on the order of a map.
 type pathSet map[manifest.Path]struct{}
 
-func (s pathSet) add(p manifest.Path) { s[p] = struct{}{} }
+// add also works on a nil set.
+func (s *pathSet) add(p manifest.Path) {
+	if *s == nil {
+		*s = pathSet{}
+	}
+	(*s)[p] = struct{}{}
+}
+
+func setOf(paths []manifest.Path) (s pathSet) {
+	for _, p := range paths {
+		s.add(p)
+	}
+	return s
+}
+
+// nearestAbove returns the nearest directory above p that is in the set, apart from the root.
+func (s pathSet) nearestAbove(p manifest.Path) (manifest.Path, bool) {
+	for dir := p.Dir(); dir != "" && len(s) > 0; dir = dir.Dir() {
+		if s.has(dir) {
+			return dir, true
+		}
+	}
+	return "", false
+}
 
 func (s pathSet) drop(p manifest.Path) { delete(s, p) }
 
@@ -30,10 +54,7 @@ func (s pathSet) emptied() pathSet {
 func (s pathSet) has(p manifest.Path) bool { _, ok := s[p]; return ok }
 
 func (s pathSet) sorted() []manifest.Path {
-	out := make([]manifest.Path, 0, len(s))
-	for p := range s {
-		out = append(out, p)
-	}
+	out := slices.AppendSeq(make([]manifest.Path, 0, len(s)), maps.Keys(s))
 	slices.SortFunc(out, manifest.Compare)
 	return out
 }

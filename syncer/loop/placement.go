@@ -99,9 +99,7 @@ func (l *Loop) Placed() manifest.Revision {
 // lacksChange reports whether the disk lacks a committed change of a stuck path. A change that was
 // read from this disk does not count, because the file has only moved on since.
 func (w *work) lacksChange() bool {
-	missingOnMount := w.shared != nil && w.shared.doubts > doubtsStuck
-	return missingOnMount || len(w.news.chain) == 0 ||
-		slices.ContainsFunc(w.news.chain, func(k pathRevision) bool { return !k.own })
+	return w.longDoubtful() || len(w.news.chain) == 0 || slices.ContainsFunc(w.news.chain, func(k pathRevision) bool { return !k.own })
 }
 
 // checksum returns the part that one entry adds to Placement.Checksum. Data directories store

@@ -24,16 +24,13 @@ func (l *Loop) plan(s Step) *plan {
 	p.moved = l.steps.replacements.newNames.has(s.Path)
 	p.New = l.view.Manifest.Node(s.Path)
 	if p.New == nil || *p.New != s.New {
-		own := s.New
-		p.New = &own
+		p.New = new(s.New)
 	}
 	if s.Expect != nothing {
-		own := s.Expect
-		p.Expect = &own
+		p.Expect = new(s.Expect)
 	}
 	if s.Volume != (Volume{}) {
-		own := s.Volume
-		p.Volume = &own
+		p.Volume = new(s.Volume)
 	}
 	return p
 }

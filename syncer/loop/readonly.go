@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -45,11 +46,7 @@ func newRepairs() repairs { return repairs{paths: map[manifest.Path]repairCount{
 func (r *repairs) add(p manifest.Path, now time.Time) {
 	r.total++
 	if len(r.paths) >= RepairsKept {
-		for q, was := range r.paths {
-			if now.Sub(was.last) > repairWindow {
-				delete(r.paths, q)
-			}
-		}
+		maps.DeleteFunc(r.paths, func(_ manifest.Path, was repairCount) bool { return now.Sub(was.last) > repairWindow })
 		if len(r.paths) >= RepairsKept {
 			return
 		}
@@ -115,7 +112,7 @@ func (r *readOnlyEdits) mark(works *workMap, unreadDirs []Trouble) {
 		if unread(dir) {
 			return false
 		}
-		works.under(dir, func(w *work) bool { w.whileClosed = true; return true })
+		works.under(dir)(func(w *work) bool { w.whileClosed = true; return true })
 		return true
 	})
 }

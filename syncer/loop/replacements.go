@@ -105,10 +105,7 @@ func (r *replacements) pairSkipped(c manifest.Commit, skipped []manifest.Path, o
 	if len(skipped) == 0 {
 		return
 	}
-	free := pathSet{}
-	for _, p := range skipped {
-		free.add(p)
-	}
+	free := setOf(skipped)
 	var old, fresh []loss.File
 	for p, rm := range r.removals {
 		if free.drop(rm.successor); rm.successor == "" && rm.change != own && rm.content != (loss.Content{}) {
@@ -130,10 +127,7 @@ func (r *replacements) awaitSuccessors(removed []manifest.Path) {
 	if len(removed) == 0 {
 		return
 	}
-	gone := pathSet{}
-	for _, p := range removed {
-		gone.add(p)
-	}
+	gone := setOf(removed)
 	for _, rm := range r.removals {
 		if !gone.has(rm.successor) {
 			continue
@@ -148,7 +142,7 @@ func (r *replacements) awaitSuccessors(removed []manifest.Path) {
 // takeJump treats all differences as one change, because their revisions are unknown.
 func (r *replacements) takeJump(view manifest.View, anc *AncestorMap) {
 	all := &change{writes: pathSet{}, last: view.Revision, onDisk: true}
-	r.works.each(func(w *work) bool {
+	for w := range r.works.each {
 		a, _ := anc.Get(w.path)
 		switch e := view.Manifest.Entry(w.path); {
 		case e.IsLeaf() && w.news.pending != 0:
@@ -156,8 +150,7 @@ func (r *replacements) takeJump(view manifest.View, anc *AncestorMap) {
 		case e.Absent() && a.Entry.IsLeaf():
 			r.add(w.path, a.Entry, all)
 		}
-		return true
-	})
+	}
 	r.changes = append(r.changes, all)
 }
 
@@ -212,15 +205,14 @@ func (r *replacements) pair(committed *manifest.Manifest, anc *AncestorMap) {
 	if len(old) == 0 {
 		return
 	}
-	r.works.each(func(w *work) bool {
+	for w := range r.works.each {
 		if w.news.pending == 0 || taken.has(w.path) {
-			return true
+			continue
 		}
 		if _, agreed := anc.Get(w.path); !agreed && committed.Entry(w.path).IsLeaf() {
 			fresh = append(fresh, loss.File{Path: w.path, Content: loss.ContentOf(committed.Entry(w.path))})
 		}
-		return true
-	})
+	}
 	r.match(old, fresh, func(p manifest.Path) manifest.Revision { return r.works.byPath[p].news.pending })
 }
 

@@ -12,12 +12,11 @@ func (l *Loop) rootGone(why string) {
 	}
 	l.root.lose(why)
 	l.note("", Note{Guard: GuardRoot, Why: why})
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		if w.state == looking || w.seen() || (w.state == staged || w.state == waiting) && w.obs.Result != 0 {
 			l.lookNow(w)
 		}
-		return true
-	})
+	}
 	l.deletions.void()
 	l.proposals.removals.clear()
 }
@@ -52,10 +51,9 @@ func (l *Loop) rootFound(ev RootBack) {
 // file is no deletion.
 func (l *Loop) dropAncestors() {
 	var updates []Update
-	l.anc.All(func(p manifest.Path, _ Ancestor) bool {
+	for p := range l.anc.All {
 		updates = append(updates, Update{Path: p})
-		return true
-	})
+	}
 	if len(updates) > 0 {
 		l.emit(Record{Updates: updates})
 	}
@@ -65,16 +63,14 @@ func (l *Loop) dropAncestors() {
 	clear(l.rewrites)
 	l.progress.reset()
 	l.admitAll()
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		l.works.touch(w)
 		w.news.chain, w.evidence.here, w.evidence.looked, w.evidence.missed = nil, false, false, false
 		w.otherRoot = w.state == proposed || w.state == applying
-		return true
-	})
-	l.view.Manifest.All(func(p manifest.Path, _ manifest.Node) bool {
+	}
+	for p := range l.view.Manifest.All {
 		l.works.ensure(p).news.pending = 1 // the new root has no revision yet
-		return true
-	})
+	}
 }
 
 // takeOver records the newest revision as agreed with a root that an operator has
@@ -83,12 +79,11 @@ func (l *Loop) takeOver() {
 	var updates []Update
 	l.changedDirs.all()
 	l.notes.sum = nil
-	l.view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
+	for p, n := range l.view.Manifest.All {
 		a := ancestorOf(n, Stamp{Racy: true})
 		l.anc.set(p, a, l.view.Manifest.Node(p))
 		updates = append(updates, Update{Path: p, Ancestor: &a})
-		return true
-	})
+	}
 	if len(updates) > 0 {
 		l.emit(Record{Updates: updates})
 	}
@@ -123,12 +118,11 @@ func (l *Loop) endJoining() {
 		return
 	}
 	if l.root.rejoining() { // a file that cannot be saved as a copy now must not count as an edit later
-		l.works.each(func(w *work) bool {
+		for w := range l.works.each {
 			if l.rulings[w.path] == Restore && w.obs.Result == Seen {
 				l.note(w.path, Note{Guard: GuardJoiner, Why: "could not be saved as a copy: " + w.trouble.why, Entry: w.obs.Entry})
 			}
-			return true
-		})
+		}
 	}
 	l.noteUnread()
 	l.root.endJoin()

@@ -186,8 +186,7 @@ func (r *rootState) replace(earlierIncarnation bool) {
 // compareWith records the first view that a joiner is compared with.
 func (r *rootState) compareWith(view manifest.Revision) {
 	if r.joiner() && !r.begunSaved && r.begun == nil {
-		first := view
-		r.begun = &first
+		r.begun = new(view)
 	}
 }
 

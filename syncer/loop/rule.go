@@ -22,13 +22,12 @@ func (l *Loop) rule(ev Ruling) {
 		l.firstImport.resume()
 	}
 	if ev.Verb == Retry {
-		l.works.each(func(w *work) bool {
+		for w := range l.works.each {
 			if w.trouble.tries > 0 && (w.state == lookDue || w.state == waiting) {
 				w.trouble.tries = 0
 				l.lookNow(w)
 			}
-			return true
-		})
+		}
 	}
 	l.emit(Ruled{ID: ev.ID, Paths: len(ruled)})
 }
@@ -45,10 +44,7 @@ func (l *Loop) ruledPaths(ev Ruling) []manifest.Path {
 		}
 		return out.sorted()
 	}
-	scope := pathSet{}
-	for _, p := range ev.Paths {
-		scope.add(p)
-	}
+	scope := setOf(ev.Paths)
 	for p, n := range l.notes.byPath {
 		if p == "" || !named(scope, p) || !l.rulingApplies(p, n, ev.Verb) || ev.Verb == Restore && l.staysHidden(scope, p) {
 			continue
@@ -66,18 +62,13 @@ func (l *Loop) ruledPaths(ev Ruling) []manifest.Path {
 // staysHidden reports whether a path is below a cover that a decision to restore does not move
 // out of the way.
 func (l *Loop) staysHidden(scope pathSet, p manifest.Path) bool {
-	cover, covered := l.notes.coverAbove(p)
+	cover, covered := l.notes.covers.nearestAbove(p)
 	return covered && l.rulings[cover] == 0 && !(named(scope, cover) && l.rulingApplies(cover, l.notes.at(cover), Restore))
 }
 
 // named reports whether p is one of paths or lies below one. No paths: all are.
 func named(paths pathSet, p manifest.Path) bool {
-	for ; p != ""; p = p.Dir() {
-		if paths.has(p) {
-			return true
-		}
-	}
-	return len(paths) == 0 || paths.has("")
+	return len(paths) == 0 || manifest.AtOrUnderAny(p, paths)
 }
 
 // rulingApplies reports whether a decision has an effect on the path of a note.

@@ -48,10 +48,9 @@ type State struct {
 func (st State) Floor() manifest.Revision {
 	floor := max(st.Followed, st.Reached)
 	if st.Ancestors != nil {
-		st.Ancestors.All(func(_ manifest.Path, a Ancestor) bool {
+		for _, a := range st.Ancestors.All {
 			floor = max(floor, a.Revision)
-			return true
-		})
+		}
 	}
 	return floor
 }

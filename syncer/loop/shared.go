@@ -43,6 +43,9 @@ func (w *work) onMount() *sharedWork {
 // doubtful reports whether the last look did not find the committed entry.
 func (w *work) doubtful() bool { return w.shared != nil && w.shared.doubts > 0 }
 
+// longDoubtful reports whether the path has been different from the log for long.
+func (w *work) longDoubtful() bool { return w.shared != nil && w.shared.doubts > doubtsStuck }
+
 func (w *work) noDoubt() {
 	if w.shared != nil {
 		w.shared.doubts, w.shared.doubtAt = 0, time.Time{}
@@ -83,7 +86,7 @@ func (l *Loop) locationChanged(p LocationChanged) {
 		l.admitAll()
 	}
 	if was != p {
-		l.works.each(func(w *work) bool {
+		for w := range l.works.each {
 			l.works.touch(w)
 			l.location.knowOwn(w)
 			if w.state == lookDue && w.doubtful() {
@@ -93,8 +96,7 @@ func (l *Loop) locationChanged(p LocationChanged) {
 			if w.state == staged || w.state == fetching || w.state == waiting && l.steps.leaving.has(w.path) {
 				l.lookNow(w)
 			}
-			return true
-		})
+		}
 	}
 	if p.Failed && !was.Failed {
 		l.gap.begin(p)
@@ -226,8 +228,7 @@ func (l *Loop) keepLooking(w *work, span time.Duration) bool {
 // revision is recorded as agreed, because this disk has had it.
 func (l *Loop) leaveToSteward(w *work, c manifest.Node) {
 	if len(w.news.chain) > 0 {
-		at := ancestorOf(c, Stamp{Racy: true})
-		l.agree(w, at, false)
+		l.agree(w, ancestorOf(c, Stamp{Racy: true}), false)
 	}
 	w.news.pending = 0
 	l.finish(w)

@@ -20,8 +20,7 @@ func (l *Loop) Unfinished(paths []manifest.Path) (found Trouble) {
 		}
 	}
 	l.works.each(func(w *work) bool {
-		below := func(dir manifest.Path) bool { return w.path.Under(dir) }
-		if slices.Contains(paths, w.path) || slices.ContainsFunc(paths, below) && (w.count().awaited || w.news.pending > 0) {
+		if slices.Contains(paths, w.path) || slices.ContainsFunc(paths, w.path.Under) && (w.count().awaited || w.news.pending > 0) {
 			found = Trouble{w.path, w.trouble.why}
 		}
 		return found.Path == ""

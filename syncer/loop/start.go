@@ -33,12 +33,11 @@ func (r *rootState) markStart(works *workMap, rulings map[manifest.Path]Verb) {
 		return
 	}
 	r.start = startRestoring
-	works.each(func(w *work) bool {
+	for w := range works.each {
 		if !w.assumed() && (r.joiner() || !w.evidence.here) {
 			rulings[w.path] = Restore
 		}
-		return true
-	})
+	}
 }
 
 // cancelStart drops the rulings of the start, because other nodes have the same directory. Its differences
@@ -62,7 +61,7 @@ func (r *rootState) endStart(works *workMap, anc *AncestorMap, rulings map[manif
 		w := works.get(p)
 		a, agreed := anc.Get(p)
 		switch {
-		case w == nil, w.keptOpen(), w.state == waiting && hasOpenFile(works, p):
+		case w == nil, w.keptOpen(), w.state == waiting && works.anyUnder(p, (*work).keptOpen):
 		case agreed && w.seen() && w.obs.Result == Seen && w.obs.Entry.Same(a.Entry):
 			delete(rulings, p) // only its stamp is new, which is known without the log
 		default:
@@ -76,9 +75,4 @@ func (r *rootState) endStart(works *workMap, anc *AncestorMap, rulings map[manif
 // keptOpen reports whether looks at the path have been failing for a while, as they do while a program writes it.
 func (w *work) keptOpen() bool {
 	return (w.state == lookDue || w.state == looking) && w.trouble.tries > stuckTries && w.trouble.failing == ""
-}
-
-func hasOpenFile(works *workMap, dir manifest.Path) (found bool) {
-	works.under(dir, func(w *work) bool { found = w.keptOpen(); return !found })
-	return found
 }

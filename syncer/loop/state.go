@@ -26,23 +26,16 @@ func (s state) String() string {
 
 // next returns the states that may follow s, as a set of bits.
 func (s state) next() uint16 {
-	switch s {
-	case known:
-		return 1<<lookDue | 1<<waiting | 1<<proposed | 1<<fetching | 1<<staged
-	case lookDue:
-		return 1 << looking
-	case looking:
-		return 1<<known | 1<<lookDue
-	case waiting:
-		return 1<<known | 1<<lookDue | 1<<fetching | 1<<staged
-	case staged:
-		return 1<<known | 1<<lookDue | 1<<applying
-	case proposed, applying:
-		return 1<<known | 1<<lookDue
-	case fetching:
-		return 1<<known | 1<<lookDue | 1<<waiting | 1<<staged
-	}
-	return 0
+	return [...]uint16{
+		known:    1<<lookDue | 1<<waiting | 1<<proposed | 1<<fetching | 1<<staged,
+		lookDue:  1 << looking,
+		looking:  1<<known | 1<<lookDue,
+		waiting:  1<<known | 1<<lookDue | 1<<fetching | 1<<staged,
+		proposed: 1<<known | 1<<lookDue,
+		fetching: 1<<known | 1<<lookDue | 1<<waiting | 1<<staged,
+		staged:   1<<known | 1<<lookDue | 1<<applying,
+		applying: 1<<known | 1<<lookDue,
+	}[s]
 }
 
 // enter is the only way into another state. A change of state that the table does not

@@ -130,7 +130,7 @@ func (w *work) stuck() bool {
 	if w.trouble.rechecks > 0 {
 		return false
 	}
-	if w.trouble.awaitsPeer || w.shared != nil && w.state == lookDue && w.shared.doubts > doubtsStuck {
+	if w.trouble.awaitsPeer || w.state == lookDue && w.longDoubtful() {
 		return true
 	}
 	return w.state == lookDue && (max(w.trouble.tries, w.trouble.setbacks) > stuckTries || w.trouble.fails > stuckTries && !w.trouble.noRoom)
@@ -188,10 +188,9 @@ const stuckTries = 8 // about a second of being busy
 
 // Works returns a line for each work, for traces.
 func (l *Loop) Works() (lines []string) {
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		lines = append(lines, fmt.Sprintf("%q %s again=%v pending=%d tries=%d why=%q wanted=%v needed=%v at=%v",
 			w.path, w.state, w.again, w.news.pending, w.trouble.tries, w.trouble.why, w.proposal.asParent, w.dirToMake, w.at))
-		return true
-	})
+	}
 	return lines
 }

@@ -1,6 +1,10 @@
 package loop
 
-import "github.com/gatesync/gatesync/manifest"
+import (
+	"maps"
+
+	"github.com/gatesync/gatesync/manifest"
+)
 
 // stepQueue holds the steps that are on their way to the disk.
 type stepQueue struct {
@@ -114,9 +118,7 @@ func (q *stepQueue) arrangeWaits(committed *manifest.Manifest) {
 	if len(q.inOrder) > 0 && !q.upset {
 		return
 	}
-	for p := range q.kept {
-		q.small.add(p)
-	}
+	maps.Copy(q.small, q.kept)
 	q.kept = q.kept.emptied()
 	q.releaseDeferred(committed)
 	q.keepOldFiles(committed)

@@ -165,13 +165,12 @@ func (m *workMap) counted() *tally {
 func (l *Loop) Miscounted() (wrong string) {
 	l.works.counted()
 	sum := tally{pending: map[manifest.Revision]int{}, awaited: map[uint32]int{}}
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		if is := w.count(); is != w.counted {
 			wrong = fmt.Sprintf("%q was counted as %+v and is %+v", w.path, w.counted, is)
 		}
 		sum.add(w.counted, 1)
-		return true
-	})
+	}
 	for f := range l.works.backlog.all {
 		sum.add(f.count(), 1)
 	}

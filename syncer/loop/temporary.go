@@ -112,12 +112,11 @@ func (t *temporaryNames) takeDue(works *workMap, now time.Time, timers *timerHea
 		return nil
 	}
 	t.waiting, t.late = false, false
-	works.each(func(w *work) bool {
+	for w := range works.each {
 		if w.proposal.delayed {
 			due = append(due, w)
 		}
-		return true
-	})
+	}
 	return due
 }
 

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -38,7 +39,7 @@ func (l *Loop) endUnread() {
 	}
 	for _, dir := range l.notes.unreadDirs.sorted() {
 		unread := slices.ContainsFunc(l.root.unread, func(t Trouble) bool { return t.Path == dir || t.Path.Under(dir) || dir.Under(t.Path) })
-		if !unread && l.holdStuck(func(fn func(*work) bool) { l.works.under(dir, fn) }) {
+		if !unread && l.holdStuck(l.works.under(dir)) {
 			l.forgetUnread(dir)
 		}
 	}
@@ -46,23 +47,19 @@ func (l *Loop) endUnread() {
 
 // holdStuck holds those of the given works that do not continue, once all others are
 // decided. Until then it reports false.
-func (l *Loop) holdStuck(these func(func(*work) bool)) bool {
-	decided := true
+func (l *Loop) holdStuck(these iter.Seq[*work]) bool {
 	var stuck []*work
-	these(func(w *work) bool {
+	for w := range these {
 		if w.stuck() {
 			stuck = append(stuck, w)
-		} else {
-			decided = w.state != lookDue && w.state != looking && !l.mayStayUnknown(w) && !(l.root.rejoining() && l.rulings[w.path] == Restore)
-		}
-		return decided
-	})
-	if decided {
-		for _, w := range stuck {
-			l.holdUnseen(w)
+		} else if w.state == lookDue || w.state == looking || l.mayStayUnknown(w) || l.root.rejoining() && l.rulings[w.path] == Restore {
+			return false
 		}
 	}
-	return decided
+	for _, w := range stuck {
+		l.holdUnseen(w)
+	}
+	return true
 }
 
 // mayStayUnknown reports whether a path can still turn out to have an unknown file, which must not count as

@@ -17,11 +17,10 @@ func (l *Loop) Waiting(before map[manifest.Path]manifest.Entry) map[manifest.Pat
 			add(p, e)
 		}
 	}
-	l.works.each(func(w *work) bool {
+	for w := range l.works.each {
 		if w.obs.Result == Seen && !w.obs.Ignored && w.obs.Refusal == 0 && !w.proposal.delayed {
 			add(w.path, w.obs.Entry)
 		}
-		return true
-	})
+	}
 	return edits
 }

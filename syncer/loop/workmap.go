@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"iter"
 	"maps"
 
 	"github.com/tidwall/btree"
@@ -82,10 +83,18 @@ func (m *workMap) each(fn func(*work) bool) {
 	m.tree.Scan(func(it workItem) bool { return fn(it.work) })
 }
 
-func (m *workMap) under(dir manifest.Path, fn func(*work) bool) {
+func (m *workMap) under(dir manifest.Path) iter.Seq[*work] {
+	return func(yield func(*work) bool) { m.anyUnder(dir, func(w *work) bool { return !yield(w) }) }
+}
+
+// anyUnder reports whether is returns true for a work below dir.
+func (m *workMap) anyUnder(dir manifest.Path, is func(*work) bool) (found bool) {
 	m.tree.AscendHint(workItem{path: dir}, func(it workItem) bool {
-		return it.path == dir || it.path.Under(dir) && fn(it.work)
+		below := it.path.Under(dir)
+		found = below && is(it.work)
+		return it.path == dir || below && !found
 	}, &m.hint)
+	return found
 }
 
 // linkTargetHas reports whether unfinished is true for a work at or below the target of the link at p.
@@ -95,11 +104,8 @@ func (m *workMap) linkTargetHas(p manifest.Path, target string, unfinished func(
 	if !ok {
 		return false
 	}
-	if w := m.get(to); w != nil && unfinished(w) {
-		return true
-	}
-	m.under(to, func(w *work) bool { found = unfinished(w); return !found })
-	return found
+	w := m.get(to)
+	return w != nil && unfinished(w) || m.anyUnder(to, unfinished)
 }
 
 // linkTargetPostponed reports whether the backlog has a file at or below the target of the link at p.
@@ -119,16 +125,6 @@ func separateTarget(p manifest.Path, target string) (to manifest.Path, ok bool) 
 func (m *workMap) stillLooking() bool {
 	t := m.counted()
 	return t.due > 0 || t.again > 0
-}
-
-// doubtsBelow reports whether a path below dir has been different from the log for
-// long.
-func (m *workMap) doubtsBelow(dir manifest.Path) (doubts bool) {
-	m.under(dir, func(w *work) bool {
-		doubts = w.shared != nil && w.shared.doubts > doubtsStuck
-		return !doubts
-	})
-	return doubts
 }
 
 func (m *workMap) allStuck() bool { return m.counted().stuck == m.len() }
