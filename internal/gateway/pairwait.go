@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 const (
@@ -15,8 +17,9 @@ const (
 
 // pairs is what the planner remembers to keep a key and its certificate together.
 type pairs struct {
-	loaded          map[string]Half // the last state that apply was free to load
-	edited, expired Half            // the local edit that waits, and the last one that has waited in vain
+	loaded          map[string]Half    // the last state that apply was free to load
+	whole           *manifest.Manifest // the placed files of that state, which need no further look
+	edited, expired Half               // the local edit that waits, and the last one that has waited in vain
 	editedSince     time.Time
 	reload          stopwatch
 	examined        bool   // HoldsHalf was asked in this run
@@ -45,6 +48,9 @@ func (t *Tree) HoldsHalf(now, begun time.Time, committed, edited map[string]Half
 
 // pairWait keeps the gateway from loading half of a committed pair.
 func (p *Planner) pairWait(now time.Time, t *Tree, plan *Plan) Wait {
+	if t.Given.Manifest == t.whole && t.loaded != nil {
+		return Wait{}
+	}
 	half, partner := SplitPair(t.loaded, t.Halves)
 	placed, timeout := t.Tracker.record.Placed.Revision >= t.Given.Revision, PairTimeout
 	if half != "" && t.Halves[half] == t.expired {
@@ -59,6 +65,9 @@ func (p *Planner) pairWait(now time.Time, t *Tree, plan *Plan) Wait {
 	}
 	if placed || split || t.loaded == nil {
 		t.loaded, t.reload = t.Halves, stopwatch{}
+	}
+	if placed {
+		t.whole = t.Given.Manifest
 	}
 	return Wait{}
 }

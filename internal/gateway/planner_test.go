@@ -23,7 +23,10 @@ func twoTrees(site, certs []manifest.Commit) (p *Planner, main, shared *Tree) {
 
 func by(node string, revisions ...manifest.Revision) (all []manifest.Commit) {
 	for _, rev := range revisions {
-		all = append(all, manifest.Commit{Revision: rev, ID: manifest.ChangesetID{Node: node}, Origin: manifest.Origin{Kind: manifest.FromTree}})
+		all = append(all, manifest.Commit{
+			Revision: rev, ID: manifest.ChangesetID{Node: node}, Origin: manifest.Origin{Kind: manifest.FromTree},
+			Changes: []manifest.Committed{{Path: "a"}},
+		})
 	}
 	return all
 }
@@ -81,14 +84,16 @@ func TestOfTwoOffersExactlyOneGoesFirst(t *testing.T) {
 
 func TestMainTreeIsSuspectUntilItHasRecovered(t *testing.T) {
 	now, trial := time.Unix(1, 0), triedBy("me", 2, 0)
-	failing := Record{Failure: Failure{Since: now}}
+	failing := Record{Failure: Failure{Since: now, Revision: 2}}
 	for name, c := range map[string]struct {
 		rollout  *manifest.Rollout
 		record   Record
 		unplaced []manifest.Commit
 		want     bool
 	}{
-		"fails on trial":         {trial, failing, nil, true},
+		"fails on trial":         {trial, failing, by("me", 2), true},
+		"changes later":          {trial, failing, by("me", 3), false},
+		"changes all the time":   {trial, failing, by("me", 2, 3, 4), false},
 		"not tried yet":          {trial, Record{Placed: Files{Generation: 1}}, nil, true},
 		"healthy on trial":       {trial, Record{}, nil, false},
 		"paused":                 {triedBy("me", 2, manifest.RolloutPaused), failing, nil, false},
@@ -98,7 +103,7 @@ func TestMainTreeIsSuspectUntilItHasRecovered(t *testing.T) {
 		p, main, shared := twoTrees(c.unplaced, nil)
 		main.Log.Rollout, main.Tracker.record = c.rollout, c.record
 		shared.Log.Rollout, shared.Tracker.record = trial, Record{Failure: failing.Failure, Health: &Run{}}
-		if got := p.BlamesMain(now, shared); got != c.want {
+		if got := p.BlamesOther(now, shared); got != c.want {
 			t.Errorf("%s: suspect is %v", name, got)
 		}
 	}

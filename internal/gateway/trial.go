@@ -12,8 +12,10 @@ const (
 	restTimeout = 2 * time.Second
 	// passRetryDelay is the pause before the same revision is released again.
 	passRetryDelay = 500 * time.Millisecond
-	// blameTimeout bounds the wait for the verdict on the main tree, in addition to the time that health may take.
+	// blameTimeout bounds the wait for the verdict on another tree, in addition to the time that health may take.
 	blameTimeout = time.Minute
+	// busyCommits is how many commits of one trial show that a program writes a file all the time.
+	busyCommits = 3
 )
 
 // trial is what the planner remembers about a change that this gateway gets before others.
@@ -80,19 +82,46 @@ func (t *Tree) PassEnded(now time.Time) { t.passing, t.passEnd = false, now }
 // Passing reports whether TreePlan.Pass runs.
 func (t *Tree) Passing() bool { return t.passing }
 
-// BlamesMain reports whether the failure of a change on trial may be that of a change of the main tree. That one is
-// judged first, because a certificate is rarely the cause, and an authority issues only a few.
-func (p *Planner) BlamesMain(now time.Time, t *Tree) bool {
+// BlamesOther reports whether the failure of a change on trial is not reported yet, because another tree is judged first.
+func (p *Planner) BlamesOther(now time.Time, t *Tree) bool {
 	main, own := p.Main(), t.Tracker.record
-	if t.isMain() || main == nil || main.loadWait.Stuck || own.WhyFailed() == "" || !p.OnTrial(t) ||
-		now.Sub(own.Failure.Since) > blameTimeout+main.Tracker.hooks.HealthTimeout {
+	if main == nil || own.WhyFailed() == "" || !p.OnTrial(t) || now.Sub(own.Failure.Since) > blameTimeout+main.Tracker.hooks.HealthTimeout {
 		return false
 	}
-	r := main.Tracker.record
-	undecided := r.Busy() && r.Healthy.Generation < r.Placed.Generation ||
-		len(main.commitsIn(r.Placed.Revision, main.Log.ReleasedTo(p.Self))) > 0
-	if p.OnTrial(main) {
-		return main.Log.Rollout.State != manifest.RolloutPaused && (undecided || r.Failure.Lasts())
+	if !t.isMain() {
+		return p.isSuspect(main) && p.suspectsFirst(main)
 	}
-	return undecided && r.Failure.Lasts() || p.isQueued(main)
+	return slices.ContainsFunc(p.others(t), p.isSuspect) && !p.suspectsFirst(main)
+}
+
+// suspectsFirst reports whether the main tree is judged before the others, because a certificate is rarely the cause.
+// That is not so if its changes on trial came after the failure, or are those of a file that changes all the time.
+func (p *Planner) suspectsFirst(main *Tree) bool {
+	failure := main.Tracker.record.Failure
+	if !p.OnTrial(main) || !failure.Lasts() {
+		return true
+	}
+	commits, _ := main.Since(main.Log.Rollout.Base)
+	writes := map[manifest.Path]int{}
+	for _, c := range slices.Backward(commits) {
+		for _, ch := range c.Changes {
+			if writes[ch.Path]++; writes[ch.Path] < busyCommits && !ch.New.IsDir() && (c.Revision <= failure.Revision || c.Retry.Of != 0) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isSuspect reports whether a tree has a change that has not proved healthy, or is still recovering from one.
+func (p *Planner) isSuspect(t *Tree) bool {
+	r := t.Tracker.record
+	undecided := r.Busy() && r.Healthy.Generation < r.Placed.Generation || len(t.commitsIn(r.Placed.Revision, t.Log.ReleasedTo(p.Self))) > 0
+	switch {
+	case t.loadWait.Stuck:
+		return false
+	case p.OnTrial(t):
+		return t.Log.Rollout.State != manifest.RolloutPaused && (undecided || r.Failure.Lasts())
+	}
+	return undecided && r.Failure.Lasts() || t.isMain() && p.isQueued(t)
 }

@@ -45,9 +45,9 @@ func (g *Gate) Health() (h Health) {
 	defer g.mu.Unlock()
 	p := g.planner()
 	if t := g.facts.Tracker; t != nil {
-		r, blamesMain := t.Record(), p.BlamesMain(time.Now(), &g.facts)
-		h.Failure, h.Filled, h.Broken, h.Busy = r.Failure, r.Filled, t.Broken(), g.due() > 0 || blamesMain
-		if !h.Busy || t.Overdue() && !blamesMain {
+		r, defers := t.Record(), p.BlamesOther(time.Now(), &g.facts)
+		h.Failure, h.Filled, h.Broken, h.Busy = r.Failure, r.Filled, t.Broken(), g.due() > 0 || defers
+		if !h.Busy || t.Overdue() && !defers {
 			h.Failed = r.WhyFailed()
 		}
 	}
