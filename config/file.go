@@ -49,25 +49,19 @@ func document(file []byte) (text string, doc *yaml.Node, err error) {
 	if text, err = Text(file); err != nil {
 		return "", nil, err
 	}
-	doc, err = onlyDocument(text)
-	return text, doc, err
-}
-
-func onlyDocument(text string) (*yaml.Node, error) {
-	var found *yaml.Node
 	for dec := yaml.NewDecoder(strings.NewReader(text)); ; {
-		var doc yaml.Node
-		err := dec.Decode(&doc)
-		switch {
+		var next yaml.Node
+		switch err := dec.Decode(&next); {
 		case errors.Is(err, io.EOF):
-			return found, nil
+			return text, doc, nil
 		case err != nil:
-			return nil, syntaxError(err, text)
-		case len(doc.Content) == 0 || isNull(doc.Content[0]):
-		case found != nil:
-			return nil, &FileError{Place{Line: doc.Content[0].Line}, "a second YAML document begins here (after ---), and all settings belong into one: take the line with --- out"}
+			return text, nil, syntaxError(err, text)
+		case len(next.Content) == 0 || isNull(next.Content[0]):
+		case doc != nil:
+			return text, nil, &FileError{Place{Line: next.Content[0].Line},
+				"a second YAML document begins here (after ---), and all settings belong into one: take the line with --- out"}
 		default:
-			found = doc.Content[0]
+			doc = next.Content[0]
 		}
 	}
 }

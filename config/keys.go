@@ -3,7 +3,6 @@ package config
 import (
 	"reflect"
 	"slices"
-	"sort"
 	"strings"
 )
 
@@ -19,11 +18,9 @@ func leaves(t reflect.Type, prefix string, index []int) []leaf {
 	var out []leaf
 	for f := range t.Fields() {
 		key := tag(f)
-		if key == "-" {
-			continue
-		}
-		at := append(append([]int(nil), index...), f.Index...)
+		at := slices.Concat(index, f.Index)
 		switch {
+		case key == "-":
 		case f.Type.Kind() == reflect.Struct:
 			out = append(out, leaves(f.Type, prefix+key+".", at)...)
 		case f.Type.Kind() == reflect.Slice && f.Type.Elem().Kind() == reflect.Struct:
@@ -67,11 +64,8 @@ func StrayVariables(environ []string) (warnings []string) {
 		if !strings.HasPrefix(name, EnvPrefix) || slices.Contains(known, name) {
 			continue
 		}
-		for _, k := range known {
-			if distance(name, k) <= 2 {
-				warnings = append(warnings, name+" sets nothing; did you mean "+k+"?")
-				break
-			}
+		if i := slices.IndexFunc(known, func(k string) bool { return distance(name, k) <= 2 }); i >= 0 {
+			warnings = append(warnings, name+" sets nothing; did you mean "+known[i]+"?")
 		}
 	}
 	return warnings
@@ -90,7 +84,7 @@ func nearest(key string, here []string, prefix string) string {
 			best, bestDist = show, d
 		}
 	}
-	sort.Strings(here)
+	slices.Sort(here)
 	for _, k := range here {
 		consider(k, prefix+k)
 	}

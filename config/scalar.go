@@ -45,8 +45,7 @@ func store[T any](to *T, text string, parse func(string) (T, error)) error {
 
 // located adds the place and the key to the *ValueError of a value.
 func located(err error, at Place, key string) error {
-	var v *ValueError
-	if errors.As(err, &v) {
+	if v, ok := errors.AsType[*ValueError](err); ok {
 		return &ValueError{Place: at, Key: key, Value: v.Value, Reason: v.Reason}
 	}
 	return err

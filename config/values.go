@@ -165,8 +165,7 @@ type Rate int64
 // ParseRate reads a number of bytes in a second, "10MB/s"; "/s" may be left out.
 func ParseRate(s string) (Rate, error) {
 	n, err := ParseSize(strings.TrimSuffix(strings.TrimSpace(s), "/s"))
-	var v *ValueError
-	if errors.As(err, &v) {
+	if v, ok := errors.AsType[*ValueError](err); ok {
 		return 0, &ValueError{Value: s, Reason: strings.ReplaceAll(v.Reason, noSize, "is no rate: write it like 10MB/s")}
 	}
 	return Rate(n), nil

@@ -38,9 +38,7 @@ func checkMounts(s *checkBuilder, f Facts) {
 // nfsFailure judges what happens when the server does not answer.
 func nfsFailure(s *checkBuilder, m Mount) {
 	remedy := "mount it with hard (the default); gatesync keeps answering while a hard mount hangs"
-	_, soft := m.Options["soft"]
-	_, softerr := m.Options["softerr"]
-	if !soft && !softerr {
+	if !has(m, "soft") && !has(m, "softerr") {
 		return
 	}
 	// timeo is in tenths of a second, and each retry waits longer by as much.

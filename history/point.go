@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -89,9 +90,7 @@ func parseTime(s string, now time.Time) (time.Time, bool) {
 	for word, days := range map[string]int{"today": 0, "yesterday": -1} {
 		if rest, ok := strings.CutPrefix(strings.ToLower(s), word); ok {
 			day := now.AddDate(0, 0, days)
-			if rest = strings.TrimPrefix(strings.TrimSpace(rest), "at "); rest == "" {
-				rest = "00:00"
-			}
+			rest = cmp.Or(strings.TrimPrefix(strings.TrimSpace(rest), "at "), "00:00")
 			return clock(strings.TrimSpace(rest), day)
 		}
 	}

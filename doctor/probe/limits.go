@@ -21,10 +21,7 @@ func (m Machine) Limits(pid int) doctor.Limits {
 	if pid != 0 {
 		who, l.Of = strconv.Itoa(pid), "daemon"
 	}
-	b, err := m.read(who + "/limits")
-	if err != nil {
-		return l
-	}
+	b, _ := m.read(who + "/limits") // an unknown limit is 0
 	for line := range strings.Lines(string(b)) {
 		if rest, ok := strings.CutPrefix(line, "Max open files"); ok {
 			if f := strings.Fields(rest); len(f) >= 2 {

@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -161,11 +160,10 @@ func writable(dir string) bool {
 
 // countDirs counts directories until the time limit.
 func countDirs(t *doctor.Tree, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
+	end := time.Now().Add(limit)
 	return filepath.WalkDir(t.Real, func(path string, e fs.DirEntry, err error) error {
 		switch {
-		case ctx.Err() != nil:
+		case time.Now().After(end):
 			t.DirsPart = true
 			return filepath.SkipAll
 		case err != nil && path == t.Real:

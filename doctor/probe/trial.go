@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -146,9 +147,7 @@ func newStep(op string, begun time.Time, err error) doctor.Step {
 	if err != nil {
 		s.Err = err.Error()
 	}
-	if errno := unix.Errno(0); errors.As(err, &errno) {
-		s.Errno = errno
-	}
+	s.Errno, _ = errors.AsType[unix.Errno](err)
 	return s
 }
 
@@ -176,16 +175,10 @@ func clock(t *doctor.Trial, mtime, before, after time.Time) {
 }
 
 func flush(file, dir string) error {
-	for _, name := range []string{file, dir} {
-		f, err := os.Open(name)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(f.Sync(), f.Close()); err != nil {
-			return err
-		}
+	if err := atomicfile.SyncDir(file); err != nil { // it flushes a file in the same way
+		return err
 	}
-	return nil
+	return atomicfile.SyncDir(dir)
 }
 
 func chmod(file string) error {

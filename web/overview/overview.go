@@ -57,11 +57,7 @@ func (g *Gatherer) Gather(ctx context.Context) (*Overview, error) {
 	}
 	var held []*pb.HeldItem
 	var conflicts []*pb.Conflict
-	n := 0
-	for _, t := range s.Trees {
-		n += t.Held + t.Conflicts + t.Rejected
-	}
-	if n > 0 {
+	if slices.ContainsFunc(s.Trees, func(t status.TreeStatus) bool { return t.Held+t.Conflicts+t.Rejected > 0 }) {
 		if held, err = g.Source.Held(ctx); err != nil {
 			return nil, err
 		}

@@ -65,13 +65,7 @@ func (c commandBuilder) held(items []*pb.HeldItem) (out []Waiting) {
 			at[g] = i
 			trees[g.tree]++
 			guards = append(guards, g.guard)
-			what := "held"
-			switch g.guard {
-			case guardRejected:
-				what = "rejected"
-			case "root":
-				what = "unusable"
-			}
+			what := cmp.Or(map[string]string{guardRejected: "rejected", "root": "unusable"}[g.guard], "held")
 			out = append(out, Waiting{Tree: g.tree, What: what, Why: g.why})
 		}
 		w := &out[i]

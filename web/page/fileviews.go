@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/browse"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/why"
@@ -168,13 +169,11 @@ func (d *fileView) readContent(ctx context.Context, shown browse.Version) {
 		change := shown.Change()
 		entry, d.Past = change.New, d.Shown != d.Node.Revision
 		if !change.Old.Entry.Absent() { // the content says all about an addition
-			diff := d.browser.Diff(ctx, change)
-			d.Diff, d.NoRevert = &diff, d.browser.WhyNoRevert(d.Shown)
+			d.Diff, d.NoRevert = new(d.browser.Diff(ctx, change)), d.browser.WhyNoRevert(d.Shown)
 		}
 	}
 	if !entry.Absent() {
-		content := d.browser.Text(ctx, d.Path, entry)
-		d.Content = &content
+		d.Content = new(d.browser.Text(ctx, d.Path, entry))
 	}
 }
 
@@ -235,12 +234,4 @@ func (v *visit) revision(ctx context.Context) (string, any, error) {
 }
 
 // verb says what a change did.
-func verb(c manifest.Committed) string {
-	switch {
-	case c.New.Absent():
-		return "deleted"
-	case c.Old.Entry.Absent():
-		return "added"
-	}
-	return "changed"
-}
+func verb(c manifest.Committed) string { return text.Change(c, "added", "changed", "deleted") }

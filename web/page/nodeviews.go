@@ -184,8 +184,7 @@ func (v *visit) conflict(ctx context.Context) (string, any, error) {
 	}
 	d := conflictView{visit: v, Conflict: c}
 	if v.Operator {
-		diff := v.browser.ConflictDiff(ctx, c)
-		d.Diff = &diff
+		d.Diff = new(v.browser.ConflictDiff(ctx, c))
 	}
 	return "Saved copy", d, nil
 }
@@ -203,8 +202,7 @@ func (v *visit) heldEdit(ctx context.Context) (string, any, error) {
 	}
 	d := heldEditView{visit: v, Edit: h}
 	if v.Operator {
-		diff := v.browser.HeldDiff(ctx, h)
-		d.Diff = &diff
+		d.Diff = new(v.browser.HeldDiff(ctx, h))
 	}
 	return "Held change", d, nil
 }

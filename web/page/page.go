@@ -135,17 +135,12 @@ func (p *Page) Events(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would keep the events back
 	out := http.NewResponseController(w)
 	_ = out.SetReadDeadline(time.Time{}) // the server's own would end the stream
-	tick := time.NewTicker(refreshInterval)
-	defer tick.Stop()
+	tick := time.Tick(refreshInterval)
 	sent := map[string]string{}
 	for {
 		look, err := p.current(r.Context())
-		changed := map[string]string{}
-		for id, html := range look {
-			if sent[id] != html {
-				changed[id] = html
-			}
-		}
+		changed := maps.Clone(look)
+		maps.DeleteFunc(changed, func(id, html string) bool { return sent[id] == html })
 		text := "event: lost\ndata: 1\n\n"
 		if err == nil {
 			b, _ := json.Marshal(changed) // a map of strings always can be
@@ -161,7 +156,7 @@ func (p *Page) Events(w http.ResponseWriter, r *http.Request) {
 			return
 		case <-p.stopping:
 			return
-		case <-tick.C:
+		case <-tick:
 		}
 	}
 }
@@ -183,8 +178,7 @@ func (p *Page) current(ctx context.Context) (map[string]string, error) {
 	defer cancel()
 	var o *overview.Overview
 	if o, a.err = a.gatherer.Gather(ctx); a.err == nil {
-		node := o.Status.Node
-		p.node.Store(&node)
+		p.node.Store(new(o.Status.Node))
 		a.look, a.err = p.render(o)
 	}
 	now := time.Now()

@@ -71,9 +71,8 @@ func (p *Page) serve(w http.ResponseWriter, r *http.Request, t *template.Templat
 	s := Screen{Section: v.section, Template: t, Name: v.name}
 	var err error
 	if s.Title, s.Data, err = v.gather(at, ctx); err != nil {
-		var missing *browse.NotFoundError
 		switch {
-		case errors.As(err, &missing):
+		case errors.As(err, new(*browse.NotFoundError)):
 			s.Code, s.Title = http.StatusNotFound, "Not found"
 		case errors.Is(err, errAddress):
 			s.Code, s.Title = http.StatusBadRequest, "This link cannot be read"

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
@@ -36,12 +35,7 @@ daemon stopped before it ended.`,
 		var mu sync.Mutex
 		actions := []remote.Action{}
 		collect := func(ctx context.Context, _ *app, c pb.LocalClient) error {
-			res, err := c.Actions(ctx, &pb.ActionsRequest{Limit: limit})
-			if err != nil {
-				return err
-			}
-			var list []remote.Action
-			err = json.Unmarshal(res.GetJson(), &list)
+			list, err := decoded[[]remote.Action](c.Actions(ctx, &pb.ActionsRequest{Limit: limit}))
 			mu.Lock()
 			defer mu.Unlock()
 			actions = append(actions, list...)

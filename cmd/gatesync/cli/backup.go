@@ -123,8 +123,7 @@ func (a *app) backupTo(ctx context.Context, file string, force bool) (sum backup
 	}
 	f, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".new-*") // mode 0600
 	if err != nil {
-		var at *fs.PathError
-		if errors.As(err, &at) {
+		if at, ok := errors.AsType[*fs.PathError](err); ok {
 			err = at.Err // the temporary name would confuse the user
 		}
 		return sum, fmt.Errorf("create a file in %s: %w", filepath.Dir(file), err)

@@ -143,14 +143,10 @@ func (e editCommand) print(rev manifest.Revision, changes []manifest.Committed, 
 }
 
 func (e editCommand) toJSON(rev manifest.Revision, changes []manifest.Committed, at client.Replication) jsonEdit {
-	j := jsonEdit{
-		Tree: e.edit.Tree, To: uint64(e.edit.To), Reverts: newJSONRevert(e.revert), Revision: uint64(rev), Changes: []jsonChange{},
-		Nodes: list(at.Nodes), Why: list(at.Why), Held: list(at.Held),
+	return jsonEdit{
+		Tree: e.edit.Tree, To: uint64(e.edit.To), Reverts: newJSONRevert(e.revert), Revision: uint64(rev),
+		Changes: listOf(changes, newJSONChange), Nodes: list(at.Nodes), Why: list(at.Why), Held: list(at.Held),
 	}
-	for _, ch := range changes {
-		j.Changes = append(j.Changes, newJSONChange(ch))
-	}
-	return j
 }
 
 // preview lists changes that are not committed.

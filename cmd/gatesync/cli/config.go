@@ -1,8 +1,8 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -64,13 +64,6 @@ its hooks. They can only be changed on that machine.`,
 	return a.jsonFlag(cmd)
 }
 
-func showValue(v string) string {
-	if v == "" {
-		return `""`
-	}
-	return text.Path(v)
-}
-
 // keyList joins changed keys. It names a tree that was added or removed once, instead of all its keys.
 func keyList(keys []string) string {
 	short := slices.Clone(keys)
@@ -101,11 +94,8 @@ func (a *app) printPendingSettings(s status.Settings) {
 // and the variables of this command count.
 func (a *app) settings(ctx context.Context, reload bool) (s status.Settings, err error) {
 	err = a.withLocal(ctx, func(c pb.LocalClient) error {
-		res, err := c.Settings(ctx, &pb.SettingsRequest{Reload: reload})
-		if err != nil {
-			return err
-		}
-		return json.Unmarshal(res.GetJson(), &s)
+		s, err = decoded[status.Settings](c.Settings(ctx, &pb.SettingsRequest{Reload: reload}))
+		return err
 	})
 	old := grpcstatus.Code(err) == codes.Unimplemented
 	if old && reload {
@@ -182,3 +172,5 @@ has an error, nothing changes. Trees are opened, closed or reopened as needed.`,
 	}
 	return a.jsonFlag(cmd)
 }
+
+func showValue(v string) string { return cmp.Or(text.Path(v), `""`) }

@@ -108,17 +108,14 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 				if err != nil {
 					return err
 				}
-				req = &pb.ConflictsRequest{Action: action}
-				for _, x := range copies {
-					req.Ids = append(req.Ids, x.GetId())
-				}
+				req = &pb.ConflictsRequest{Action: action, Ids: listOf(copies, (*pb.Conflict).GetId)}
 			}
 			res, err := c.Conflicts(ctx, req)
 			if err != nil {
 				return a.adviseUnknownConflict(err)
 			}
 			if a.json {
-				return a.printJSON(newJSONConflicts(res.GetConflicts()))
+				return a.printJSON(listOf(res.GetConflicts(), newJSONConflict))
 			}
 			if len(res.GetConflicts()) == 0 {
 				fmt.Fprintln(a.Stdout, "no saved copies")
@@ -146,7 +143,7 @@ func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 			return err
 		}
 		if a.json {
-			return a.printJSON(newJSONConflicts(all))
+			return a.printJSON(listOf(all, newJSONConflict))
 		}
 		if len(all) == 0 {
 			if fmt.Fprintln(a.Stdout, "no saved copies"); a.isHere(on) && on.trees == nil {
@@ -197,13 +194,9 @@ type jsonConflict struct {
 	Why    string    `json:"why,omitempty"`
 }
 
-func newJSONConflicts(all []*pb.Conflict) []jsonConflict {
-	rows := []jsonConflict{}
-	for _, x := range all {
-		rows = append(rows, jsonConflict{
-			ID: x.GetId(), Tree: x.GetTree(), jsonPath: newJSONPath(x.GetPath()), Time: time.Unix(0, x.GetTimeNs()).UTC(),
-			Winner: x.GetWinner(), Size: x.GetLost().GetSize(), Why: x.GetWhy(),
-		})
+func newJSONConflict(x *pb.Conflict) jsonConflict {
+	return jsonConflict{
+		ID: x.GetId(), Tree: x.GetTree(), jsonPath: newJSONPath(x.GetPath()), Time: time.Unix(0, x.GetTimeNs()).UTC(),
+		Winner: x.GetWinner(), Size: x.GetLost().GetSize(), Why: x.GetWhy(),
 	}
-	return rows
 }

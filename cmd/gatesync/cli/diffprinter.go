@@ -96,8 +96,7 @@ func (o *diffPrinter) line(s, colour string) {
 	if o.colours && colour != "" {
 		s = colour + s + "\x1b[0m"
 	}
-	_, _ = o.w.WriteString(s) // Flush reports the error
-	_ = o.w.WriteByte('\n')
+	fmt.Fprintln(o.w, s) // Flush reports the error
 }
 
 // jsonEntry is the JSON of an entry.
@@ -129,8 +128,7 @@ func newJSONDifference(d client.Difference) jsonChange {
 	j := newJSONChange(manifest.Committed{Path: d.Path, Old: manifest.Node{Entry: d.Old}, New: d.New})
 	j.Lost, j.Skipped = d.Lost, d.Skipped
 	if !d.Old.Absent() {
-		old := newJSONEntry(d.Old)
-		j.Old = &old
+		j.Old = new(newJSONEntry(d.Old))
 	}
 	for _, m := range d.Members {
 		what, size := "change", m.New

@@ -27,11 +27,8 @@ const (
 	exitNoQuorum    = 5
 )
 
-var (
-	// errDifferences means that the command worked, found differences and printed
-	// them.
-	errDifferences = errors.New("differences found")
-)
+// errDifferences means that the command worked, found differences and printed them.
+var errDifferences = errors.New("differences found")
 
 // usageError is a wrong command line.
 type usageError struct {
@@ -57,14 +54,10 @@ func (e silentError) Unwrap() error { return e.error }
 
 func silent(err error) error { return silentError{err} }
 
-func isSilent(err error) bool {
-	var s silentError
-	return errors.As(err, &s)
-}
+func isSilent(err error) bool { return errors.As(err, new(silentError)) }
 
 // exitCode returns the exit code for the error of a command.
 func exitCode(err error) int {
-	var u *usageError
 	var asRsync *transfer.Error
 	var passed passedExit
 	switch {
@@ -74,7 +67,7 @@ func exitCode(err error) int {
 		return passed.code
 	case errors.As(err, &asRsync):
 		return asRsync.Code
-	case errors.As(err, &u):
+	case errors.As(err, new(*usageError)):
 		return exitUsage
 	case errors.Is(err, errDifferences):
 		return exitDifferences
@@ -159,10 +152,8 @@ func wrongFlag(cmd *cobra.Command, err error) error {
 	if err.Error() == "unknown flag: --node" && cmd.HasParent() && slices.Contains([]string{"config", "trees"}, cmd.Parent().Name()) {
 		return usage(cmd, errOwnSettings)
 	}
-	var bad *pflag.InvalidValueError
-	if errors.As(err, &bad) {
-		var value *config.ValueError
-		if errors.As(err, &value) {
+	if bad, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		if value, ok := errors.AsType[*config.ValueError](err); ok {
 			return usage(cmd, fmt.Errorf("--%s: %w", bad.GetFlag().Name, value))
 		}
 		wanted := map[string]string{

@@ -128,11 +128,9 @@ func (a *app) printHeldJSON(items []*pb.HeldItem) error {
 		Change string    `json:"change,omitempty"`
 		Time   time.Time `json:"time"`
 	}
-	rows := []row{}
-	for _, x := range items {
-		rows = append(rows, row{x.GetTree(), newJSONPath(x.GetPath()), x.GetGuard(), x.GetWhy(), x.GetChange(), time.Unix(0, x.GetTimeNs()).UTC()})
-	}
-	return a.printJSON(rows)
+	return a.printJSON(listOf(items, func(x *pb.HeldItem) row {
+		return row{x.GetTree(), newJSONPath(x.GetPath()), x.GetGuard(), x.GetWhy(), x.GetChange(), time.Unix(0, x.GetTimeNs()).UTC()}
+	}))
 }
 
 // maxDepth is more than the number of elements of any path in a tree.

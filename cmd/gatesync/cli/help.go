@@ -152,10 +152,7 @@ func (t topic) listed(root *cobra.Command) []*cobra.Command {
 }
 
 func (t topic) write(w io.Writer, root *cobra.Command) {
-	rows := [][]string{}
-	for _, cmd := range t.listed(root) {
-		rows = append(rows, []string{"  " + cmd.Name(), cmd.Short})
-	}
+	rows := listOf(t.listed(root), func(cmd *cobra.Command) []string { return []string{"  " + cmd.Name(), cmd.Short} })
 	fmt.Fprintln(w, t.title+":")
 	table(w, rows)
 	fmt.Fprintf(w, "%s\n\ngatesync COMMAND -h explains one command.\n", t.tasks)
@@ -187,10 +184,7 @@ func writeExitCodes(w io.Writer) {
 
 // helpCmd explains a topic or a command, and fails for other names.
 func helpCmd(topics []topic) *cobra.Command {
-	names := []string{"all", "exit-codes"}
-	for _, t := range topics {
-		names = append(names, t.name)
-	}
+	names := append([]string{"all", "exit-codes"}, listOf(topics, func(t topic) string { return t.name })...)
 	return &cobra.Command{
 		Use: "help [TOPIC|COMMAND]", Short: "Explain a topic or a command",
 		Example:   "  gatesync help settings\n  gatesync help all\n  gatesync help status",

@@ -208,15 +208,7 @@ func summarize(changes []manifest.Committed, pathsFollow bool) string {
 }
 
 // sign returns + for an addition, ~ for a change and - for a deletion.
-func sign(c manifest.Committed) string {
-	switch {
-	case c.New.Absent():
-		return "-"
-	case c.Old.Entry.Absent():
-		return "+"
-	}
-	return "~"
-}
+func sign(c manifest.Committed) string { return text.Change(c, "+", "~", "-") }
 
 // authorNode returns the node that has made a commit. Commits from before restore-cluster have it as "NAME (ID)".
 func authorNode(c manifest.Commit, names map[string]string) (id, name string) {
@@ -248,9 +240,7 @@ type jsonRename struct {
 
 func newJSONLogEntry(e client.LogEntry, names map[string]string) jsonCommit {
 	j := newJSONCommit(e.Commit, names)
-	for _, r := range e.Renames {
-		j.Renames = append(j.Renames, jsonRename{newJSONPath([]byte(r.From)), newJSONPath([]byte(r.To))})
-	}
+	j.Renames = listOf(e.Renames, func(r history.Rename) jsonRename { return jsonRename{newJSONPath(r.From), newJSONPath(r.To)} })
 	return j
 }
 
@@ -267,15 +257,11 @@ type jsonChange struct {
 
 func newJSONCommit(c manifest.Commit, names map[string]string) jsonCommit {
 	id, name := authorNode(c, names)
-	j := jsonCommit{
+	return jsonCommit{
 		Revision: uint64(c.Revision), Time: time.Unix(0, c.Time).UTC(), Node: id, Name: name,
 		Tree: c.Tree, Origin: c.Origin.Kind.String(), Message: c.Message,
-		Author: c.Origin.Person(), NoCheck: c.Unchecked, Changes: []jsonChange{},
+		Author: c.Origin.Person(), NoCheck: c.Unchecked, Changes: listOf(c.Changes, newJSONChange),
 	}
-	for _, ch := range c.Changes {
-		j.Changes = append(j.Changes, newJSONChange(ch))
-	}
-	return j
 }
 
 func newJSONChange(ch manifest.Committed) jsonChange {
@@ -283,6 +269,5 @@ func newJSONChange(ch manifest.Committed) jsonChange {
 	if e.Absent() {
 		e = ch.Old.Entry
 	}
-	what := map[string]string{"+": "add", "~": "change", "-": "delete"}[sign(ch)]
-	return jsonChange{jsonPath: newJSONPath([]byte(ch.Path)), What: what, jsonEntry: newJSONEntry(e)}
+	return jsonChange{jsonPath: newJSONPath(ch.Path), What: text.Change(ch, "add", "change", "delete"), jsonEntry: newJSONEntry(e)}
 }

@@ -51,10 +51,9 @@ func (s *logStream) run(ctx context.Context) error {
 
 // daemonLost reports whether a call failed because the daemon has stopped or hangs.
 func daemonLost(err error) bool {
-	var ended *local.EndedError
-	var hung *local.HungError
 	code := grpcstatus.Code(err)
-	return errors.As(err, &ended) || errors.As(err, &hung) || notRunning(err) || code == codes.Unavailable || code == codes.Canceled
+	return errors.As(err, new(*local.EndedError)) || errors.As(err, new(*local.HungError)) || notRunning(err) ||
+		code == codes.Unavailable || code == codes.Canceled
 }
 
 func (s *logStream) follow(ctx context.Context, c client.Client) error {
@@ -108,9 +107,7 @@ func (s *logStream) printLine(ctx context.Context, c client.Client, e client.Log
 			return err
 		}
 	} else {
-		for _, ch := range line.jsonCommit.Changes {
-			line.Changes = append(line.Changes, change{jsonChange: ch})
-		}
+		line.Changes = listOf(line.jsonCommit.Changes, func(ch jsonChange) change { return change{jsonChange: ch} })
 	}
 	return s.app.printLine(line)
 }

@@ -256,10 +256,7 @@ func (m *materialization) countEntry() {
 // error of the stream. It also ends a file that is incomplete.
 func (m *materialization) whole(err error) error {
 	if m.pipe != nil {
-		cut := m.end(io.ErrUnexpectedEOF)
-		if err == nil {
-			err = cut
-		}
+		err = cmp.Or(err, m.end(io.ErrUnexpectedEOF))
 	}
 	if err != nil {
 		return err
@@ -282,7 +279,7 @@ func (m *materialization) finish() error {
 		end = silent(errDifferences)
 	}
 	if a.json {
-		if err := a.printJSON(struct {
+		return cmp.Or(a.printJSON(struct {
 			Tree     string        `json:"tree"`
 			To       string        `json:"to"`
 			Written  bool          `json:"written"`
@@ -295,10 +292,8 @@ func (m *materialization) finish() error {
 			Symlinks uint64        `json:"symlinks"`
 			Bytes    uint64        `json:"bytes"`
 			Missing  []jsonMissing `json:"missing"`
-		}{m.tree, m.dir.Path(), m.written, h.GetRevision(), h.GetNewest(), h.GetKnown(), h.GetCurrent(), m.files, m.dirs, m.links, m.bytes, list(m.missing)}); err != nil {
-			return err
-		}
-		return end
+		}{m.tree, m.dir.Path(), m.written, h.GetRevision(), h.GetNewest(), h.GetKnown(), h.GetCurrent(),
+			m.files, m.dirs, m.links, m.bytes, list(m.missing)}), end)
 	}
 	for _, x := range first(m.missing) {
 		fmt.Fprintf(a.Stdout, "missing: %s (%s, %.16s…)\n", text.Path(x.Path), text.Size(x.Size), x.Digest)

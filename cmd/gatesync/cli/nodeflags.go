@@ -155,11 +155,8 @@ func (a *app) fromEnvironment(cmd *cobra.Command, cfg *config.Config) {
 // machine has none that can be used.
 func (a *app) hostName() string {
 	name, err := a.host.Hostname()
-	if err != nil {
-		return ""
-	}
 	name, _, _ = strings.Cut(name, ".")
-	if !cluster.IsName(name) {
+	if err != nil || !cluster.IsName(name) {
 		return ""
 	}
 	return name
@@ -198,8 +195,7 @@ func withNewestRules(cfg config.Config) config.Config {
 // load reads the settings of the node. flags holds the keys that flags set for this run.
 func (a *app) load(flags map[string]string) (config.Config, error) {
 	cfg, err := config.Load(a.dataDir, config.Source{Environ: a.Environ, Flags: flags})
-	var none *config.NoNodeError
-	if errors.As(err, &none) {
+	if none, ok := errors.AsType[*config.NoNodeError](err); ok {
 		return cfg, a.noNode(none)
 	}
 	if err != nil {

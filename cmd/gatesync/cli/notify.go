@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -26,23 +25,17 @@ of another. The cluster still sends each message once.`,
 		Example: "  gatesync config set notify https://hooks.example.com/services/ID\n  gatesync notify test\n  gatesync notify",
 		Args:    noArgs,
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withNotifier(cmd.Context(), func(c pb.NotifyClient) error {
-			res, err := c.State(cmd.Context(), &pb.NotifyStateRequest{})
-			if err != nil {
-				return err
-			}
-			var s notify.State
-			if err := json.Unmarshal(res.GetJson(), &s); err != nil {
-				return err
-			}
-			if a.json {
-				return a.printJSON(s)
-			}
-			a.showNotifications(s)
-			return nil
-		})
-	}
+	cmd.RunE = a.onNotifier(func(ctx context.Context, c pb.NotifyClient) error {
+		s, err := decoded[notify.State](c.State(ctx, &pb.NotifyStateRequest{}))
+		if err != nil {
+			return err
+		}
+		if a.json {
+			return a.printJSON(s)
+		}
+		a.showNotifications(s)
+		return nil
+	})
 	cmd.AddCommand(a.notifyTestCmd())
 	return a.jsonFlag(cmd)
 }
@@ -73,18 +66,18 @@ notify. The daemon tries once, and the command fails if the message is not accep
 		Example: "  gatesync notify test",
 		Args:    noArgs,
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withNotifier(cmd.Context(), func(c pb.NotifyClient) error {
-			if _, err := c.Test(cmd.Context(), &pb.NotifyTestRequest{}); err != nil {
-				return err
-			}
-			return a.printResult(map[string]bool{"delivered": true}, "the receiver has accepted the test message\n")
-		})
-	}
+	cmd.RunE = a.onNotifier(func(ctx context.Context, c pb.NotifyClient) error {
+		if _, err := c.Test(ctx, &pb.NotifyTestRequest{}); err != nil {
+			return err
+		}
+		return a.printResult(map[string]bool{"delivered": true}, "the receiver has accepted the test message\n")
+	})
 	return a.jsonFlag(cmd)
 }
 
-// withNotifier calls fn with the notifier of the running daemon.
-func (a *app) withNotifier(ctx context.Context, fn func(pb.NotifyClient) error) error {
-	return a.withDaemon(ctx, func(daemon grpc.ClientConnInterface) error { return fn(pb.NewNotifyClient(daemon)) })
+// onNotifier makes the RunE of a command that talks to the notifier of the running daemon.
+func (a *app) onNotifier(run func(context.Context, pb.NotifyClient) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, _ []string) error {
+		return a.withDaemon(cmd.Context(), func(conn grpc.ClientConnInterface) error { return run(cmd.Context(), pb.NewNotifyClient(conn)) })
+	}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,10 +76,7 @@ func (a *app) openPage(ctx context.Context, daemon pb.PageClient, base string, d
 		host = "127.0.0.1"
 	}
 	address := net.JoinHostPort(host, port)
-	link := base + res.GetLink()
-	if base == "" {
-		link = "http://" + address + link
-	}
+	link := cmp.Or(base, "http://"+address) + res.GetLink()
 	if a.json {
 		return a.printJSON(struct {
 			URL     string    `json:"url"`

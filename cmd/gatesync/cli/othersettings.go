@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 
 	"google.golang.org/grpc/codes"
@@ -36,8 +35,5 @@ func memberSettings(ctx context.Context, c pb.LocalClient) (s status.Settings, e
 	if grpcstatus.Code(err) == codes.PermissionDenied {
 		return s, errors.New("an older version does not show its settings to other members: run the command there")
 	}
-	if err == nil {
-		err = json.Unmarshal(res.GetJson(), &s)
-	}
-	return s, err
+	return decoded[status.Settings](res, err)
 }

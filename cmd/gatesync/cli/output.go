@@ -53,10 +53,10 @@ type jsonPath struct {
 	Bytes string `json:"path_base64,omitempty"`
 }
 
-func newJSONPath(p []byte) jsonPath {
+func newJSONPath[P ~string | ~[]byte](p P) jsonPath {
 	j := jsonPath{Path: string(p)}
-	if !utf8.Valid(p) {
-		j.Bytes = base64.StdEncoding.EncodeToString(p)
+	if !utf8.ValidString(j.Path) {
+		j.Bytes = base64.StdEncoding.EncodeToString([]byte(p))
 	}
 	return j
 }
@@ -70,4 +70,13 @@ func stamp(ns int64) string {
 		return "-"
 	}
 	return time.Unix(0, ns).Format("2006-01-02 15:04:05")
+}
+
+// listOf converts each item. The result is never nil, which JSON would show as null.
+func listOf[T, U any](items []T, convert func(T) U) []U {
+	all := make([]U, len(items))
+	for i, item := range items {
+		all[i] = convert(item)
+	}
+	return all
 }

@@ -59,7 +59,7 @@ func (a *app) typedPatternList(key, value string) string {
 }
 
 // targetPatterns returns the patterns of --ignore. They may have the full path of the source or of the target.
-func (a *app) targetPatterns(address string, f *pushFlags) (patterns []string) {
+func (a *app) targetPatterns(address string, f *pushFlags) []string {
 	if len(f.ignore) == 0 {
 		return nil
 	}
@@ -73,10 +73,7 @@ func (a *app) targetPatterns(address string, f *pushFlags) (patterns []string) {
 	if f.from == "" {
 		roots = append(roots, a.treeRoots(f.trees...)...)
 	}
-	for _, pattern := range f.ignore {
-		patterns = append(patterns, a.typedPattern(pattern, roots...))
-	}
-	return patterns
+	return listOf(f.ignore, func(pattern string) string { return a.typedPattern(pattern, roots...) })
 }
 
 // typedRules applies typedPattern to the arguments of `rules set`. It refuses the full path of another tree.

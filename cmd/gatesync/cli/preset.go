@@ -179,11 +179,16 @@ func (a *app) showPresetSwitch(s presetSwitch) {
 // showPaths prints the first paths of a list, below a heading with their number.
 func (a *app) showPaths(heading string, paths []jsonPath) {
 	fmt.Fprintf(a.Stdout, "%s: %s\n", heading, text.Plural(len(paths), "path"))
-	for i, p := range paths {
-		if i == maxListed {
-			fmt.Fprintf(a.Stdout, "  … and %s (--json lists them)\n", text.Plural(len(paths)-i, "more path"))
-			break
-		}
-		fmt.Fprintf(a.Stdout, "  %s\n", text.Path(p.Path))
+	fmt.Fprint(a.Stdout, pathLines(paths, uint64(len(paths)), " (--json lists them)"))
+}
+
+// pathLines lists the first of count paths. hint follows the number of the others.
+func pathLines(paths []jsonPath, count uint64, hint string) (lines string) {
+	for _, p := range first(paths) {
+		lines += "  " + text.Path(p.Path) + "\n"
 	}
+	if count > maxListed {
+		lines += "  … and " + text.Plural(count-maxListed, "more path") + hint + "\n"
+	}
+	return lines
 }

@@ -40,9 +40,7 @@ type app struct {
 
 // Run runs one command line and returns its exit code.
 func (p Program) Run(ctx context.Context, args []string) int {
-	if p.Version == "" {
-		p.Version = buildVersion()
-	}
+	p.Version = cmp.Or(p.Version, buildVersion())
 	p.Stdout, p.Stderr = escapingWriter{p.Stdout}, escapingWriter{p.Stderr}
 	a := &app{Program: p, host: platform.From(ctx), dataDir: defaultDataDir}
 	if dir := a.env("DATA_DIR", ""); dir != "" {
@@ -55,11 +53,10 @@ func (p Program) Run(ctx context.Context, args []string) int {
 	root := a.root()
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
-	code := exitCode(err)
 	if err != nil && !isSilent(err) {
 		fmt.Fprintf(p.Stderr, "gatesync: %s\n", message(err))
 	}
-	return code
+	return exitCode(err)
 }
 
 // Command returns the program's commands, for the generators of manual pages and completions.

@@ -48,15 +48,11 @@ func newJSONPushes(pushes []*targetPush) []jsonPush {
 	out := []jsonPush{}
 	for _, p := range pushes {
 		for _, s := range p.done {
-			j := jsonPush{
+			out = append(out, jsonPush{
 				Target: p.name, Tree: s.Tree, Added: s.Added, Changed: s.Changed, Deleted: s.Deleted, Unchanged: s.Unchanged,
 				Files: s.Files, Content: s.Content, Resumed: s.Resumed, Total: s.Total, Sent: s.Sent, Received: s.Received,
-				Paths: []jsonPushPath{},
-			}
-			for _, l := range s.Lines {
-				j.Paths = append(j.Paths, jsonPushPath{newJSONPath([]byte(l.Path)), l.What, l.Why, l.Size})
-			}
-			out = append(out, j)
+				Paths: listOf(s.Lines, func(l target.Line) jsonPushPath { return jsonPushPath{newJSONPath(l.Path), l.What, l.Why, l.Size} }),
+			})
 		}
 		if p.err != nil {
 			out = append(out, jsonPush{Target: p.name, Error: message(p.err), Paths: []jsonPushPath{}})
@@ -86,11 +82,7 @@ func (r pushReport) tree(p *targetPush, s target.Summary) {
 		name = text.Name(p.name) + " " + name
 	}
 	for _, l := range s.Lines {
-		why := ""
-		if l.Why != "" {
-			why = " (" + l.Why + ")"
-		}
-		fmt.Fprintf(w, "%-7s %s: %s%s\n", l.What, name, text.Path(string(l.Path)), why)
+		fmt.Fprintf(w, "%-7s %s: %s%s\n", l.What, name, text.Path(string(l.Path)), because(l.Why))
 	}
 	if p.options.Push.DryRun {
 		fmt.Fprintf(w, "%s: %s, %s unchanged\n", name, text.Plural(s.Differences(), "difference"), text.Count(s.Unchanged))

@@ -99,8 +99,7 @@ func (f *pushFlags) parseToken() (transport.Token, error) {
 		return transport.Token{}, errors.New("the token of the target is missing; pass the file `token` of its data directory with --token-file, or its content with --token")
 	}
 	t, err := transport.ParseToken(config.Typed(text))
-	var wrong *transport.TokenError
-	if errors.As(err, &wrong) && !wrong.Typo {
+	if wrong, ok := errors.AsType[*transport.TokenError](err); ok && !wrong.Typo {
 		err = fmt.Errorf("this is not a target's token, because it %s: pass the file `token` of the target's data directory with --token-file", wrong.Why)
 	}
 	return t, err

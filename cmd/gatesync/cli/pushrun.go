@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,9 +58,7 @@ func (a *app) pushAll(cmd *cobra.Command, pushes []*targetPush, quiet bool) erro
 		return err
 	}
 	if a.json {
-		if err := a.printJSON(newJSONPushes(pushes)); err != nil {
-			return err
-		}
+		return cmp.Or(a.printJSON(newJSONPushes(pushes)), pushOutcome(pushes))
 	}
 	return pushOutcome(pushes)
 }

@@ -110,11 +110,8 @@ func (a *app) confirm(name string) error {
 func (a *app) showRecovery(f offline.RecoveryFacts) {
 	fmt.Fprintf(a.Stdout, "cluster %s, incarnation %d\nthis node %s (%s), %s: revision %d, log up to %d (term %d)\n\n",
 		f.Cluster, f.Incarnation, f.Name, f.Node, votes(f.Voter), f.Revision, f.LastIndex, f.LastTerm)
-	rows := [][]string{{"MEMBER", "ROLE", "ADDRESS", "LAST HEARD", "NOW"}}
-	for _, m := range f.Members {
-		rows = append(rows, recoveryRow(m))
-	}
-	table(a.Stdout, rows)
+	head := [][]string{{"MEMBER", "ROLE", "ADDRESS", "LAST HEARD", "NOW"}}
+	table(a.Stdout, append(head, listOf(f.Members, recoveryRow)...))
 	fmt.Fprintln(a.Stdout)
 	for _, t := range f.Trees {
 		fmt.Fprintf(a.Stdout, "tree %s: %s, root digest %.16s…\n", t.Name, text.Plural(t.Entries, "path"), t.RootDigest)

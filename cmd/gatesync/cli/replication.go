@@ -12,13 +12,10 @@ func hooksText(runs []client.HookRun) string {
 	if failed := client.FailedHooks(runs); len(failed) > 0 {
 		return ", but " + strings.Join(failed, ", and ")
 	}
-	var names []string
-	for _, r := range runs {
-		names = append(names, r.Hook)
-	}
-	if len(names) == 0 {
+	if len(runs) == 0 {
 		return ""
 	}
+	names := listOf(runs, func(r client.HookRun) string { return r.Hook })
 	return ", and " + strings.Join(names, " and ") + " succeeded"
 }
 

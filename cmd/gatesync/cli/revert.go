@@ -67,9 +67,5 @@ func newJSONRevert(r *client.Revert) *jsonRevert {
 	if r == nil {
 		return nil
 	}
-	j := &jsonRevert{First: uint64(r.Span.First), Last: uint64(r.Span.Last), ChangedSince: []jsonPath{}}
-	for _, path := range r.ChangedSince {
-		j.ChangedSince = append(j.ChangedSince, newJSONPath([]byte(path)))
-	}
-	return j
+	return &jsonRevert{First: uint64(r.Span.First), Last: uint64(r.Span.Last), ChangedSince: listOf(r.ChangedSince, newJSONPath)}
 }

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -50,7 +52,7 @@ func (a *app) roleCmd(cmd *cobra.Command, role, done, forced string) *cobra.Comm
 	if role == "nonvoter" {
 		observerFlag(cmd, &observer, "make the member an observer, outside of Raft")
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = a.onDaemon(func(ctx context.Context, c pb.LocalClient, args []string) error {
 		chosen, said := role, fmt.Sprintf("%s %s", done, args[0])
 		if auto {
 			chosen, said = "", fmt.Sprintf("the cluster chooses the role of %s again", args[0])
@@ -58,14 +60,12 @@ func (a *app) roleCmd(cmd *cobra.Command, role, done, forced string) *cobra.Comm
 		if observer {
 			chosen, said = "follower", args[0]+" is an observer now"
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.NodeRole(cmd.Context(), &pb.NodeRoleRequest{Node: args[0], Role: chosen, Force: force})
-			if err != nil {
-				return err
-			}
-			return a.printResult(map[string]string{"id": res.GetId(), "chosen": chosen}, "%s (%s)\n", said, res.GetId())
-		})
-	}
+		res, err := c.NodeRole(ctx, &pb.NodeRoleRequest{Node: args[0], Role: chosen, Force: force})
+		if err != nil {
+			return err
+		}
+		return a.printResult(map[string]string{"id": res.GetId(), "chosen": chosen}, "%s (%s)\n", said, res.GetId())
+	})
 	return a.jsonFlag(cmd)
 }
 
@@ -79,19 +79,13 @@ transfers leadership when it stops.`,
 		Example: "  gatesync transfer gw2",
 		Args:    atMostOne("NODE"),
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		req := &pb.TransferLeaderRequest{}
-		if len(args) == 1 {
-			req.Node = args[0]
+	cmd.RunE = a.onDaemon(func(ctx context.Context, c pb.LocalClient, args []string) error {
+		res, err := c.TransferLeader(ctx, &pb.TransferLeaderRequest{Node: cmp.Or(args...)})
+		if err != nil {
+			return err
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.TransferLeader(cmd.Context(), req)
-			if err != nil {
-				return err
-			}
-			return a.printResult(map[string]string{"leader": res.GetId(), "name": res.GetName()},
-				"%s is the leader (%s)\n", res.GetName(), res.GetId())
-		})
-	}
+		return a.printResult(map[string]string{"leader": res.GetId(), "name": res.GetName()},
+			"%s is the leader (%s)\n", res.GetName(), res.GetId())
+	})
 	return a.jsonFlag(cmd)
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -28,7 +27,7 @@ nodes. After ` + "`gatesync rules set rollout.canary=1`" + `, every change start
 single release, use ` + "`gatesync publish --rollout`" + `.`,
 		Example: "  gatesync rollout status",
 		Args:    noArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.showRollouts(cmd.Context()) },
+		RunE:    a.onReadNode(a.showRollouts),
 	}
 	a.jsonFlag(cmd)
 	cmd.AddCommand(a.rolloutStatusCmd(),
@@ -51,26 +50,24 @@ func (a *app) rolloutStatusCmd() *cobra.Command {
 		Long:    `Show the rollouts in progress and the last change that was taken back.`,
 		Example: "  gatesync rollout status",
 		Args:    noArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.showRollouts(cmd.Context()) },
+		RunE:    a.onReadNode(a.showRollouts),
 	})
 }
 
-func (a *app) showRollouts(ctx context.Context) error {
-	return a.readNode(ctx, node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
-		s, err := client.Status(ctx, c)
-		if err != nil {
-			return err
-		}
-		back, err := a.client(c).TakenBackBy(ctx, "", 0)
-		if err != nil {
-			return err
-		}
-		if a.json {
-			return a.printJSON(map[string]any{"rollouts": list(s.Rollouts), "taken_back": newJSONTakenBack(back)})
-		}
-		writeRollouts(a.Stdout, s.Rollouts, back, time.Now())
-		return nil
-	})
+func (a *app) showRollouts(ctx context.Context, c pb.LocalClient, _ []string) error {
+	s, err := client.Status(ctx, c)
+	if err != nil {
+		return err
+	}
+	back, err := a.client(c).TakenBackBy(ctx, "", 0)
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(map[string]any{"rollouts": list(s.Rollouts), "taken_back": newJSONTakenBack(back)})
+	}
+	writeRollouts(a.Stdout, s.Rollouts, back, time.Now())
+	return nil
 }
 
 func writeRollouts(w io.Writer, rollouts []status.RolloutStatus, back *manifest.Commit, now time.Time) {

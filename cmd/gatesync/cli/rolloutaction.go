@@ -94,10 +94,7 @@ func oneRollout(all []status.RolloutStatus, tree string) (status.RolloutStatus, 
 	case i < 0:
 		return status.RolloutStatus{}, errors.New("no rollout is in progress")
 	case tree == "" && len(all) > 1:
-		var trees []string
-		for _, r := range all {
-			trees = append(trees, r.Tree)
-		}
+		trees := listOf(all, func(r status.RolloutStatus) string { return r.Tree })
 		return status.RolloutStatus{}, fmt.Errorf("several trees have a rollout: name one with --tree: %s", strings.Join(trees, ", "))
 	}
 	return all[i], nil

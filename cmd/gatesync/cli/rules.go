@@ -14,7 +14,6 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/rules"
-	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -30,15 +29,13 @@ of some nodes. A node's own settings win over the cluster's rules.`,
 		Args:    noArgs,
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
-			res, err := readRules(ctx, c, tree, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{}})
-			if err != nil {
-				return err
-			}
-			return a.showRules(res, tree)
-		})
-	}
+	cmd.RunE = a.onReadNode(func(ctx context.Context, c pb.LocalClient, _ []string) error {
+		res, err := readRules(ctx, c, tree, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{}})
+		if err != nil {
+			return err
+		}
+		return a.showRules(res, tree)
+	})
 	cmd.AddCommand(a.rulesSetCmd(), a.rulesUnsetCmd(), a.rulesInheritCmd(), a.rulesLogCmd())
 	return a.jsonFlag(cmd)
 }
@@ -174,15 +171,13 @@ func (a *app) rulesLogCmd() *cobra.Command {
 		Args:    noArgs,
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
-			res, err := readRules(ctx, c, tree, &pb.RulesRequest{History: true})
-			if err != nil {
-				return err
-			}
-			return a.showRuleChanges(res.GetHistory(), tree)
-		})
-	}
+	cmd.RunE = a.onReadNode(func(ctx context.Context, c pb.LocalClient, _ []string) error {
+		res, err := readRules(ctx, c, tree, &pb.RulesRequest{History: true})
+		if err != nil {
+			return err
+		}
+		return a.showRuleChanges(res.GetHistory(), tree)
+	})
 	return a.jsonFlag(cmd)
 }
 

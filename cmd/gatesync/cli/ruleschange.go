@@ -72,13 +72,7 @@ type rulesEffect struct {
 func newRulesChange(tree string, before, after rules.Set, reports []*pb.RulesReport) rulesChange {
 	c := rulesChange{Tree: tree, Changes: rules.Diff(before, after), Nodes: []rulesEffect{}, Overrides: []jsonRule{}}
 	c.Unanswered = unanswered(reports)
-	paths := func(s *pb.PathSample) []jsonPath {
-		list := []jsonPath{}
-		for _, p := range s.GetPaths() {
-			list = append(list, newJSONPath(p))
-		}
-		return list
-	}
+	paths := func(s *pb.PathSample) []jsonPath { return listOf(s.GetPaths(), newJSONPath) }
 	for _, r := range reports {
 		if in, out := r.GetIgnored(), r.GetUnignored(); in.GetCount()+out.GetCount() > 0 {
 			c.Nodes = append(c.Nodes, rulesEffect{r.GetNode(), paths(in), in.GetCount(), paths(out), out.GetCount()})
@@ -247,13 +241,7 @@ func (a *app) showRulesEffect(heading string, nodes []rulesEffect, list func(rul
 		if count == 0 {
 			continue
 		}
-		s := text.Plural(count, "path") + "\n"
-		for _, p := range paths[:min(len(paths), maxListed)] {
-			s += "  " + text.Path(p.Path) + "\n"
-		}
-		if count > maxListed {
-			s += "  … and " + text.Plural(count-maxListed, "more path") + "\n"
-		}
+		s := text.Plural(count, "path") + "\n" + pathLines(paths, count, "")
 		if names[s] = append(names[s], e.Node); len(names[s]) == 1 {
 			texts = append(texts, s)
 		}

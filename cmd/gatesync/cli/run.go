@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/node"
+	"github.com/gatesync/gatesync/wait"
 )
 
 func (a *app) runCmd() *cobra.Command {
@@ -90,8 +91,7 @@ func (a *app) refuseClone(ctx context.Context, flags map[string]string) error {
 // set for this run. With a credential the node joins again if the cluster no longer has it.
 func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func() (node.Credential, error)) error {
 	cfg, err := a.load(flags)
-	var wrong *config.ValueError
-	if errors.As(err, &wrong) && wrong.Place.Flag != "" {
+	if wrong, ok := errors.AsType[*config.ValueError](err); ok && wrong.Place.Flag != "" {
 		return usage(cmd, err)
 	}
 	if err != nil {
@@ -163,16 +163,13 @@ func (a *app) supervisor(cfg config.Config) superviseFunc {
 }
 
 // onHangup sends to ch at each SIGHUP until the returned function is called.
-func (a *app) onHangup(ch chan<- struct{}) (stop func()) {
+func (a *app) onHangup(ch wait.Signal) (stop func()) {
 	hup, done := make(chan os.Signal, 1), make(chan struct{})
 	unsubscribe := a.host.Notify(hup, syscall.SIGHUP)
 	go func() {
 		defer close(done)
 		for range hup {
-			select {
-			case ch <- struct{}{}:
-			default: // ch is full, so the daemon will read them anyway
-			}
+			ch.Send()
 		}
 	}()
 	return func() {

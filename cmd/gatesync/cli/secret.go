@@ -138,13 +138,11 @@ func (a *app) printSecretStatus(s *pb.SecretStatusResponse, err error) error {
 	case err != nil:
 		return err
 	case a.json:
-		facts := secretJSON{OldEnds: []time.Time{}, Revoked: s.GetRevoked()}
+		facts := secretJSON{Revoked: s.GetRevoked()}
 		if s.GetSetNs() != 0 {
 			facts.Set = new(time.Unix(0, s.GetSetNs()).UTC())
 		}
-		for _, ends := range s.GetOldEndsNs() {
-			facts.OldEnds = append(facts.OldEnds, time.Unix(0, ends).UTC())
-		}
+		facts.OldEnds = listOf(s.GetOldEndsNs(), func(ns int64) time.Time { return time.Unix(0, ns).UTC() })
 		return a.printJSON(facts)
 	case s.GetRevoked():
 		fmt.Fprintln(a.Stdout, "the join secret was revoked, so new nodes need another:", newSecretAdvice)

@@ -177,11 +177,8 @@ func (a *app) printDiff(ctx context.Context, c client.Client, head any, changes 
 	} else {
 		err = c.Compare(ctx, changes, a.diffPrinter().show)
 	}
-	if err != nil {
-		return err
-	}
-	if len(changes) > 0 {
+	if err == nil && len(changes) > 0 {
 		return silent(errDifferences)
 	}
-	return nil
+	return err
 }

@@ -18,14 +18,12 @@ func (a *app) listKept(on nodeChoice) error {
 	}
 	list = slices.DeleteFunc(list, func(k target.KeptItem) bool { return on.leavesOut(k.Tree) })
 	if a.json {
-		rows := []jsonConflict{}
-		for _, k := range list {
-			rows = append(rows, jsonConflict{
+		return a.printJSON(listOf(list, func(k target.KeptItem) jsonConflict {
+			return jsonConflict{
 				ID: k.ID, Tree: k.Tree, jsonPath: newJSONPath([]byte(k.Path)), Time: time.Unix(0, k.Time).UTC(),
 				Winner: uint64(k.Winner), Size: k.Lost.Size, Why: k.Why,
-			})
-		}
-		return a.printJSON(rows)
+			}
+		}))
 	}
 	if len(list) == 0 {
 		fmt.Fprintln(a.Stdout, "no saved copies")

@@ -26,7 +26,7 @@ be printed again.`,
 			return err
 		}
 		if a.json {
-			return a.printJSON(tokensJSON(res.GetTokens()))
+			return a.printJSON(listOf(res.GetTokens(), newTokenJSON))
 		}
 		if len(res.GetTokens()) == 0 {
 			fmt.Fprintln(a.Stderr, "there are no valid join tokens")
@@ -51,12 +51,8 @@ type tokenJSON struct {
 	UsedBy  []string  `json:"used_by"`
 }
 
-func tokensJSON(tokens []*pb.OpenToken) []tokenJSON {
-	all := []tokenJSON{}
-	for _, t := range tokens {
-		all = append(all, tokenJSON{ID: t.GetId(), Expires: time.Unix(0, t.GetExpiresNs()).UTC(), Uses: t.GetUses(), UsedBy: append([]string{}, t.GetUsedBy()...)})
-	}
-	return all
+func newTokenJSON(t *pb.OpenToken) tokenJSON {
+	return tokenJSON{ID: t.GetId(), Expires: time.Unix(0, t.GetExpiresNs()).UTC(), Uses: t.GetUses(), UsedBy: list(t.GetUsedBy())}
 }
 
 func (a *app) tokenRevokeCmd() *cobra.Command {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,11 +53,7 @@ func (a *app) showTrees(s status.Settings) error {
 	}
 	rows := [][]string{{"TREE", "PATH"}}
 	for _, t := range trees {
-		path := "(not on this node)"
-		if t.Path != "" {
-			path = text.Path(t.Path)
-		}
-		rows = append(rows, []string{t.Name, path})
+		rows = append(rows, []string{t.Name, cmp.Or(text.Path(t.Path), "(not on this node)")})
 	}
 	table(a.Stdout, rows)
 	return nil

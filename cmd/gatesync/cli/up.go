@@ -98,9 +98,8 @@ the file. The others wait for that file, and all keep its token valid.`,
 		var badSecret error
 		f.secret, badSecret = a.joinSecret(f.secretFile)
 		_, err := datadir.Dir(a.dataDir).ReadNode()
-		var lost *datadir.PartError
 		switch {
-		case errors.As(err, &lost) && !f.service:
+		case errors.As(err, new(*datadir.PartError)) && !f.service:
 			err = nil // the daemon joins again if it can, and otherwise reports the loss
 		case err == nil:
 			if err := a.resume(cmd.Context(), &f); err != nil {

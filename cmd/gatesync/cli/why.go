@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -32,29 +31,27 @@ You can run this on any node. It changes nothing.
 		Args: exactArgs("PATH"),
 	}
 	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree (needed if there are several)")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
-			tree, paths, err := a.client(c).ShellPaths(ctx, req.GetTree(), args)
-			if err != nil {
-				return err
-			}
-			req.Tree, req.Path = tree, []byte(paths[0])
-			res, err := c.Why(ctx, req)
-			if err != nil {
-				return err
-			}
-			var report why.Report
-			if err := json.Unmarshal(res.GetJson(), &report); err != nil {
-				return fmt.Errorf("the daemon's answer cannot be read; if it has another version, restart it: %w", err)
-			}
-			if a.json {
-				return a.printJSON(report)
-			}
-			a.adviseWhy(report)
-			writeWhy(a.Stdout, report)
-			return nil
-		})
-	}
+	cmd.RunE = a.onReadNode(func(ctx context.Context, c pb.LocalClient, args []string) error {
+		tree, paths, err := a.client(c).ShellPaths(ctx, req.GetTree(), args)
+		if err != nil {
+			return err
+		}
+		req.Tree, req.Path = tree, []byte(paths[0])
+		res, err := c.Why(ctx, req)
+		if err != nil {
+			return err
+		}
+		var report why.Report
+		if err := json.Unmarshal(res.GetJson(), &report); err != nil {
+			return fmt.Errorf("the daemon's answer cannot be read; if it has another version, restart it: %w", err)
+		}
+		if a.json {
+			return a.printJSON(report)
+		}
+		a.adviseWhy(report)
+		writeWhy(a.Stdout, report)
+		return nil
+	})
 	return a.jsonFlag(cmd)
 }
 

@@ -44,6 +44,19 @@ func LookupGroup(name string) (*user.Group, error) {
 // LookupGroupID returns the group with this number.
 func LookupGroupID(gid string) (*user.Group, error) { return findGroup(gid, user.LookupGroupId) }
 
+// UserID returns the number of the user with this name, or "".
+func UserID(name string) string { return orEmpty(Lookup(name)).Uid }
+
+// GroupID returns the number of the group with this name, or "".
+func GroupID(name string) string { return orEmpty(LookupGroup(name)).Gid }
+
+func orEmpty[T user.User | user.Group](found *T, err error) *T {
+	if err != nil {
+		return new(T)
+	}
+	return found
+}
+
 // Groups returns the groups of a user, sorted. A local user can be in groups of the directory, too.
 func Groups(u *user.User) (gids []int) {
 	ids, _ := u.GroupIds() // without /etc/group there are none

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // maxName is how many characters of a name are shown.
@@ -110,4 +111,15 @@ func Verb(n int, one, many string) string {
 		return one
 	}
 	return many
+}
+
+// Change returns that of three words which says what a change does to its path.
+func Change(c manifest.Committed, added, changed, deleted string) string {
+	switch {
+	case c.New.Absent():
+		return deleted
+	case c.Old.Entry.Absent():
+		return added
+	}
+	return changed
 }

@@ -119,12 +119,10 @@ func gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Facts, now *s
 	}
 	for _, v := range visits {
 		v.Close()
-		f.Trees = append(f.Trees, v.Tree)
-	}
-	for i := range f.Trees {
-		f.Trees[i].ReadOnly = now != nil && slices.ContainsFunc(now.Trees, func(t status.TreeStatus) bool {
-			return t.Name == f.Trees[i].Name && t.RootReadOnly
+		v.Tree.ReadOnly = now != nil && slices.ContainsFunc(now.Trees, func(t status.TreeStatus) bool {
+			return t.Name == v.Tree.Name && t.RootReadOnly
 		})
+		f.Trees = append(f.Trees, v.Tree)
 	}
 	doctor.Nest(f.Trees, cfg.DataDir)
 	return f, now, nil

@@ -26,15 +26,11 @@ func linkedFolders(cfg config.Config, visited []doctor.Tree) (found []doctor.Fin
 	})
 	for _, t := range trees {
 		for _, what := range setup.UnloadedCertificates(t, trees) {
-			found = append(found, doctor.Finding{
-				Code: "doctor-trees", Severity: doctor.Warning, Check: "trees", Subject: t.Name, What: what,
-				Remedy: "renew it on each machine, or keep it in a tree with `hooks.shared_with: " + t.Name + "`",
-			})
+			remedy := "renew it on each machine, or keep it in a tree with `hooks.shared_with: " + t.Name + "`"
+			found = append(found, treeWarning(t, what, remedy))
 		}
 		for _, what := range setup.LinkedFolders(t, trees) {
-			found = append(found, doctor.Finding{
-				Code: "doctor-trees", Severity: doctor.Warning, Check: "trees", Subject: t.Name, What: what, Remedy: setup.LinkRemedy,
-			})
+			found = append(found, treeWarning(t, what, setup.LinkRemedy))
 		}
 	}
 	return found
@@ -82,4 +78,8 @@ func TryWrite(host platform.Host, dir string) error {
 		}
 	}
 	return nil
+}
+
+func treeWarning(t config.Tree, what, remedy string) doctor.Finding {
+	return doctor.Finding{Code: "doctor-trees", Severity: doctor.Warning, Check: "trees", Subject: t.Name, What: what, Remedy: remedy}
 }

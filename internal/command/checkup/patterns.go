@@ -24,10 +24,8 @@ func fullPathPatterns(own config.Config) (found []doctor.Finding) {
 				remedy = fmt.Sprintf("gatesync rules set --tree %s %s %s",
 					t.Name, text.Quote("ignore-="+pattern), text.Quote("ignore+="+short))
 			}
-			found = append(found, doctor.Finding{
-				Code: "doctor-trees", Severity: doctor.Warning, Check: "trees", Subject: t.Name, Remedy: remedy,
-				What: fmt.Sprintf("the ignore pattern %q matches nothing, because patterns begin at the top of the tree", pattern),
-			})
+			what := fmt.Sprintf("the ignore pattern %q matches nothing, because patterns begin at the top of the tree", pattern)
+			found = append(found, treeWarning(t, what, remedy))
 		}
 	}
 	return found

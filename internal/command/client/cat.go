@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -50,29 +51,23 @@ func (c Client) Cat(ctx context.Context, tree string, at history.Point, path str
 // missingContentError explains that the content of a file is not kept, and names the oldest revision
 // after it whose content is.
 func (c Client) missingContentError(ctx context.Context, l Location) error {
-	var later []manifest.Commit // the newest first
 	req := &pb.LogRequest{Tree: l.Tree, Under: [][]byte{[]byte(l.Paths[0])}, Limit: math.MaxInt32, Paths: true}
-	err := c.Commits(ctx, req, func(commit manifest.Commit) error {
-		if commit.Revision > l.Revision {
-			later = append(later, commit)
-		}
-		return nil
-	})
+	commits, err := c.listCommits(ctx, req)
 	if err != nil {
 		return err
 	}
 	what := fmt.Sprintf("no reachable member has the content of %s as of revision %d", text.Path(string(l.Paths[0])), l.Revision)
-	for i := len(later) - 1; i >= 0; i-- {
-		e := later[i].Changes[0].New
-		if !e.HasContent() {
+	for _, later := range slices.Backward(commits) {
+		if later.Revision <= l.Revision || !later.Changes[0].New.HasContent() {
 			continue
 		}
+		e := later.Changes[0].New
 		gone, err := c.fetch(ctx, []manifest.Entry{e})
 		if err != nil {
 			return err
 		}
 		if !gone[e.Digest] {
-			return fmt.Errorf("%s: the oldest available revision is %d", what, later[i].Revision)
+			return fmt.Errorf("%s: the oldest available revision is %d", what, later.Revision)
 		}
 	}
 	return errors.New(what)

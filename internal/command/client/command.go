@@ -165,8 +165,7 @@ type job struct {
 // supervise waits until the command has ended or must be stopped. In the second case it returns
 // the reason and the signal for the job, which is 0 if the terminal has sent one already.
 func (j job) supervise(ctx context.Context, signals <-chan os.Signal) (syscall.Signal, string) {
-	tick := time.NewTicker(superviseInterval)
-	defer tick.Stop()
+	tick := time.Tick(superviseInterval)
 	for {
 		select {
 		case <-j.exited:
@@ -177,7 +176,7 @@ func (j job) supervise(ctx context.Context, signals <-chan os.Signal) (syscall.S
 				sig = 0
 			}
 			return sig, interrupted
-		case <-tick.C:
+		case <-tick:
 		}
 		switch why := j.mustStop(); {
 		case len(signals) > 0:
@@ -191,10 +190,9 @@ func (j job) supervise(ctx context.Context, signals <-chan os.Signal) (syscall.S
 
 // stop sends a signal to the job, and kills the processes that are left after stopTimeout.
 func (j job) stop(sig syscall.Signal) {
-	tick := time.NewTicker(superviseInterval / 4)
-	defer tick.Stop()
+	tick := time.Tick(superviseInterval / 4)
 	j.signal(sig)
-	for kill := time.Now().Add(j.stopTimeout); j.signal(0); <-tick.C {
+	for kill := time.Now().Add(j.stopTimeout); j.signal(0); <-tick {
 		if time.Now().After(kill) {
 			j.signal(syscall.SIGKILL)
 			return

@@ -213,20 +213,18 @@ func (c Client) Compare(ctx context.Context, changes []manifest.Committed, fn fu
 func (c Client) compareOne(ctx context.Context, ch manifest.Committed, gone map[manifest.Digest]bool) (Difference, error) {
 	sides := [2]history.Side{{Entry: ch.Old.Entry}, {Entry: ch.New}}
 	lost := false
-	if history.Needs(ch.Old.Entry, ch.New) {
-		for i, s := range sides {
-			switch {
-			case !s.Entry.HasContent():
-			case gone[s.Entry.Digest]:
-				lost = true
-			default:
-				s, closeSide, err := c.openSide(ctx, s.Entry)
-				defer closeSide()
-				if err != nil {
-					return Difference{}, err
-				}
-				sides[i] = s
+	for i, s := range sides {
+		switch {
+		case !s.Entry.HasContent(), !history.Needs(ch.Old.Entry, ch.New):
+		case gone[s.Entry.Digest]:
+			lost = true
+		default:
+			s, closeSide, err := c.openSide(ctx, s.Entry)
+			defer closeSide()
+			if err != nil {
+				return Difference{}, err
 			}
+			sides[i] = s
 		}
 	}
 	d, err := history.Compare(ch.Path, sides[0], sides[1])
@@ -239,4 +237,13 @@ func pathBytes[P ~string](paths []P) (all [][]byte) {
 		all = append(all, []byte(p))
 	}
 	return all
+}
+
+// listCommits returns what Commits reads, also if it fails in between.
+func (c Client) listCommits(ctx context.Context, req *pb.LogRequest) (all []manifest.Commit, err error) {
+	err = c.Commits(ctx, req, func(commit manifest.Commit) error {
+		all = append(all, commit)
+		return nil
+	})
+	return all, err
 }

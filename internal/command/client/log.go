@@ -166,17 +166,12 @@ func (f *Follower) begin(ctx context.Context, c Client, newest manifest.Revision
 
 // next lists the revisions after the position, up to last.
 func (f *Follower) next(ctx context.Context, c Client, last manifest.Revision, fn func(LogEntry) error) error {
-	var batch []manifest.Commit
 	after := f.Query.After
-	err := c.readLog(ctx, LogQuery{From: last, Limit: uint32(last - after)}, func(commit manifest.Commit) error {
-		if commit.Revision > after {
-			batch = append(batch, commit)
-		}
-		return nil
-	})
+	batch, err := c.listCommits(ctx, &pb.LogRequest{From: uint64(last), Limit: uint32(last - after), Paths: true})
 	if err != nil {
 		return err
 	}
+	batch = slices.DeleteFunc(batch, func(commit manifest.Commit) bool { return commit.Revision <= after })
 	if len(batch) < int(last-after) {
 		at, err := c.Locate(ctx, &pb.LocateRequest{})
 		if err != nil {

@@ -29,10 +29,6 @@ func (d OverviewSource) Conflicts(ctx context.Context) ([]*pb.Conflict, error) {
 }
 
 // Latest implements overview.Source.
-func (d OverviewSource) Latest(ctx context.Context, limit int) (list []manifest.Commit, err error) {
-	err = Client{LocalClient: d.LocalClient}.Commits(ctx, &pb.LogRequest{Limit: uint32(limit), Paths: true}, func(c manifest.Commit) error {
-		list = append(list, c)
-		return nil
-	})
-	return list, err
+func (d OverviewSource) Latest(ctx context.Context, limit int) ([]manifest.Commit, error) {
+	return Client{LocalClient: d.LocalClient}.listCommits(ctx, &pb.LogRequest{Limit: uint32(limit), Paths: true})
 }

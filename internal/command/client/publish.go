@@ -147,10 +147,7 @@ func (p *publisher) resolveDots(ctx context.Context, args []string) ([]string, e
 
 // collect finds the files that the arguments name.
 func (p *publisher) collect(args []string) ([]sourceFile, error) {
-	ignored := func(manifest.Path, bool) bool { return false }
-	if p.Ignores != nil {
-		ignored = p.Ignores[p.in.Tree].Match
-	}
+	ignored := func(at manifest.Path, dir bool) bool { return p.Ignores != nil && p.Ignores[p.in.Tree].Match(at, dir) }
 	from, err := filepath.Abs(p.From)
 	if err == nil {
 		from, err = filepath.EvalSymlinks(from)

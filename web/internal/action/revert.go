@@ -79,13 +79,7 @@ func listChanges(ctx context.Context, daemon client.Client, changes []manifest.C
 	var compared []manifest.Committed
 	position := map[manifest.Path]int{}
 	for i, ch := range changes[:min(len(changes), maxListed)] {
-		what := "change"
-		if ch.New.Absent() {
-			what = "delete"
-		} else if ch.Old.Entry.Absent() {
-			what = "add"
-		}
-		list = append(list, Change{What: what, Path: string(ch.Path)})
+		list = append(list, Change{What: text.Change(ch, "add", "change", "delete"), Path: string(ch.Path)})
 		if len(compared) < maxCompared && max(ch.New.Size, ch.Old.Entry.Size) <= maxComparedSize {
 			compared, position[ch.Path] = append(compared, ch), i
 		}

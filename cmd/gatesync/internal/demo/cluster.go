@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -75,8 +76,7 @@ func (n *node) flags() []string {
 
 // command prepares a process of this program without the user's GATESYNC_ variables.
 func (d *demo) command(ctx context.Context, args ...string) *exec.Cmd {
-	all := append(append([]string(nil), d.exe[1:]...), args...)
-	cmd := exec.CommandContext(ctx, d.exe[0], all...)
+	cmd := exec.CommandContext(ctx, d.exe[0], slices.Concat(d.exe[1:], args)...)
 	for _, kv := range d.options.Environ {
 		if !strings.HasPrefix(kv, config.EnvPrefix) {
 			cmd.Env = append(cmd.Env, kv)
@@ -252,11 +252,11 @@ func (d *demo) poll(ctx context.Context, interval time.Duration, ok func() error
 func (d *demo) printf(format string, args ...any) { fmt.Fprintf(d.options.Out, format+"\n", args...) }
 
 func (d *demo) step(what string, took time.Duration) {
+	shown := ""
 	if took > 0 {
-		d.printf("%9s  %s", text.Duration(took), what)
-		return
+		shown = text.Duration(took)
 	}
-	d.printf("%9s  %s", "", what)
+	d.printf("%9s  %s", shown, what)
 }
 
 // withLogs adds the last lines of the daemons' logs to an error.

@@ -36,7 +36,7 @@ func ignoreRulesOf(rules []filter.Rule) (f ignoreRules) {
 }
 
 func (f *ignoreRules) add(pattern string, include bool) {
-	wild := strings.ContainsAny(pattern, "*?[")
+	wild := filter.HasWildcard(pattern)
 	pattern, dirOnly := strings.CutSuffix(pattern, "/")
 	if dir, ok := strings.CutSuffix(pattern, "/***"); ok { // the directory and everything in it
 		f.addRule(rule{include: include, dirOnly: true}, dir, wild)

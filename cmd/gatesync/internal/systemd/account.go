@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -73,10 +74,7 @@ func unitUser(ctx context.Context) (fsuser.User, error) {
 	}
 	groups, err := Systemctl(ctx, "show", "--value", "--property=Group", "--property=SupplementaryGroups", Unit)
 	for group := range strings.FieldsSeq(groups) {
-		if known, err := account.LookupGroup(group); err == nil {
-			group = known.Gid
-		}
-		if gid, err := strconv.Atoi(group); err == nil {
+		if gid, err := strconv.Atoi(cmp.Or(account.GroupID(group), group)); err == nil {
 			u.Groups = append(u.Groups, gid)
 		}
 	}

@@ -50,12 +50,10 @@ func Inspect(cfg config.Config, places Places, move *Move) Layout {
 		}
 	}
 	if cfg.Share != "" {
-		share := locate(cfg.Share)
-		l.Share = &share
+		l.Share = new(locate(cfg.Share))
 	}
 	if _, err := os.Readlink(cfg.DataDir); err == nil {
-		data := locate(cfg.DataDir)
-		l.Data = &data
+		l.Data = new(locate(cfg.DataDir))
 	}
 	for _, t := range l.Trees {
 		for _, path := range append([]string{t.Real}, t.Links...) {

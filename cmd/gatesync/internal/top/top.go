@@ -52,13 +52,12 @@ func Watch(ctx context.Context, source Source, keyboard io.Reader, terminal *os.
 	tick := time.Tick(refreshInterval)
 	for {
 		o, err := source.read(ctx)
-		var stopped *local.NotRunningError
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err == nil:
 			s.draw = func(width int) []line { return draw(o, width) }
-		case errors.As(err, &stopped) || errors.Is(err, context.DeadlineExceeded):
+		case errors.As(err, new(*local.NotRunningError)) || errors.Is(err, context.DeadlineExceeded):
 			s.draw = func(width int) []line { return wrap("", err.Error(), levelStyle[overview.Problem], width) }
 		default:
 			return err

@@ -121,11 +121,10 @@ func (s *founder) ask(ctx context.Context, seats []seat, ballot string) []seat {
 func (s *founder) askOne(ctx context.Context, address string, question []byte) (presence, answer, error) {
 	body, isMember, err := transport.AskStandby(ctx, address, s.key, question)
 	var a answer
-	var proxy *transport.ProxyError
 	switch {
 	case isMember:
 		return member, a, nil
-	case errors.Is(err, syscall.ECONNREFUSED) && !errors.As(err, &proxy):
+	case errors.Is(err, syscall.ECONNREFUSED) && !errors.As(err, new(*transport.ProxyError)):
 		return closed, a, err
 	case err != nil:
 		return silent, a, err

@@ -70,13 +70,9 @@ func joinAny(ctx context.Context, cfg config.Config, o offline.JoinOptions, memb
 
 // isTemporary reports whether a join has failed for a reason that can end without a person.
 func isTemporary(err error) bool {
-	var (
-		unreachable *transport.UnreachableError
-		busy        *transport.BusyError
-		notLeader   *cluster.NotLeaderError
-	)
 	code := status.Code(err)
-	return errors.As(err, &unreachable) || errors.As(err, &busy) || errors.As(err, &notLeader) ||
+	return errors.As(err, new(*transport.UnreachableError)) || errors.As(err, new(*transport.BusyError)) ||
+		errors.As(err, new(*cluster.NotLeaderError)) ||
 		errors.Is(err, cluster.ErrNoQuorum) || errors.Is(err, cluster.ErrNotCommitted) || errors.Is(err, context.DeadlineExceeded) ||
 		code == codes.Unavailable || code == codes.Canceled || code == codes.DeadlineExceeded
 }

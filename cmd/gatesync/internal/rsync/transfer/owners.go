@@ -64,18 +64,8 @@ func (s session) assignOwners(entries []Entry, l listing) error {
 		return err
 	}
 	own = append(own, os.Getegid())
-	user := localIDs(l.Users, uid, func(name string) string {
-		if u, err := account.Lookup(name); err == nil {
-			return u.Uid
-		}
-		return ""
-	})
-	group := localIDs(l.Groups, gid, func(name string) string {
-		if g, err := account.LookupGroup(name); err == nil {
-			return g.Gid
-		}
-		return ""
-	})
+	user := localIDs(l.Users, uid, account.UserID)
+	group := localIDs(l.Groups, gid, account.GroupID)
 	root := os.Geteuid() == 0
 	if !root && (uid != nil && int(*uid) != os.Geteuid() || gid != nil && !slices.Contains(own, int(*gid))) {
 		s.report.text(Warned, "--chown=%s needs root at the destination, and is applied only as far as this user may", s.Chown)
