@@ -24,9 +24,8 @@ var ErrDamaged = errors.New("this is no backup of gatesync, or a damaged one: ta
 func Read(in io.Reader, put func(manifest.BlobRef, io.Reader) error) (raftstore.Replayed, Summary, error) {
 	r := &reader{in: records.NewReader(in, 1<<18, maxRecord), have: map[manifest.Digest]bool{}}
 	state, sum, err := r.read(put)
-	var failed *putError
-	switch {
-	case errors.As(err, &failed):
+	switch failed, ofPut := errors.AsType[*putError](err); {
+	case ofPut:
 		return state, sum, failed.error // the backup itself can be intact
 	case err != nil:
 		return state, sum, fmt.Errorf("%w: %w", ErrDamaged, err)

@@ -56,7 +56,7 @@ func (e *LackError) Error() string {
 // Write writes a state and its content. by holds the node, version, time and rules for the header.
 func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *machine.Frozen, blobs Blobs) (s Summary, err error) {
 	m := frozen.Machine()
-	present, past, err := wanted(m, blobs)
+	all, err := wanted(m, blobs)
 	if err != nil {
 		return s, err
 	}
@@ -77,7 +77,6 @@ func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *mach
 		return s, err
 	}
 	t := &pb.BackupTrailer{}
-	all := slices.Concat(present, past)
 	for _, ref := range all {
 		work.Plan(ctx, work.Amount{Items: 1, Bytes: uint64(ref.Size)})
 	}
@@ -112,19 +111,19 @@ func summary(h *pb.BackupHeader, t *pb.BackupTrailer) Summary {
 
 // wanted lists the content of all present paths, which must not be missing, and then the content of the
 // retained history.
-func wanted(m *machine.Machine, blobs Blobs) (present, past []manifest.BlobRef, err error) {
+func wanted(m *machine.Machine, blobs Blobs) (all []manifest.BlobRef, err error) {
 	seen := map[manifest.Digest]bool{}
-	take := func(to *[]manifest.BlobRef, e manifest.Entry) {
+	take := func(e manifest.Entry) {
 		if e.HasContent() && !seen[e.Digest] {
 			seen[e.Digest] = true
-			*to = append(*to, e.Blob())
+			all = append(all, e.Blob())
 		}
 	}
 	var lack LackError
 	for _, info := range m.Trees() {
 		view, _ := m.View(info.Name)
 		view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
-			take(&present, n.Entry)
+			take(n.Entry)
 			if n.Entry.HasContent() && !blobs.Has(n.Entry.Digest) {
 				if lack.Count++; lack.Count == 1 {
 					lack.Tree, lack.Path = info.Name, string(p)
@@ -134,15 +133,15 @@ func wanted(m *machine.Machine, blobs Blobs) (present, past []manifest.BlobRef, 
 		})
 	}
 	if lack.Count > 0 {
-		return nil, nil, &lack
+		return nil, &lack
 	}
 	for _, c := range m.History("", 0, math.MaxInt) {
 		for _, ch := range c.Changes {
-			take(&past, ch.Old.Entry)
-			take(&past, ch.New)
+			take(ch.Old.Entry)
+			take(ch.New)
 		}
 	}
-	return present, past, nil
+	return all, nil
 }
 
 // writer writes the records of a backup. After the first error it writes nothing more.

@@ -47,17 +47,26 @@ func (s *Store) Collect(ctx context.Context, live func(manifest.Digest) bool) (c
 			dead[b.digest] = b.at
 		}
 	}
+	inPack := map[uint32][]manifest.Digest{}
 	for d, at := range dead {
 		if err := ctx.Err(); err != nil {
 			return c, err
 		}
-		if at.pack == loose {
-			if err := s.collectLoose(d, at, &c); err != nil {
-				return c, err
-			}
+		if at.pack != loose {
+			inPack[at.pack] = append(inPack[at.pack], d)
+		} else if err := s.collectLoose(d, at, &c); err != nil {
+			return c, err
 		}
 	}
-	return c, s.collectPacks(ctx, dead, &c)
+	for _, p := range s.sparse(dead) {
+		if err := ctx.Err(); err != nil {
+			return c, err
+		}
+		if err := s.rewrite(p, inPack[p.number], dead, &c); err != nil {
+			return c, err
+		}
+	}
+	return c, nil
 }
 
 // Discard removes the large unflushed blobs for which keep returns false. A caller that no
@@ -146,23 +155,6 @@ func (s *Store) collectLoose(d manifest.Digest, at blobLocation, c *Collected) e
 	return nil
 }
 
-// collectPacks rewrites the packs that are less than half live.
-func (s *Store) collectPacks(ctx context.Context, dead map[manifest.Digest]blobLocation, c *Collected) error {
-	inPack := map[uint32][]manifest.Digest{}
-	for d, at := range dead {
-		inPack[at.pack] = append(inPack[at.pack], d)
-	}
-	for _, p := range s.sparse(dead) {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if err := s.rewrite(p, inPack[p.number], dead, c); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // sparse lists the packs of which less than half is live, oldest first. If the current pack
 // is one of them it is ended, and new blobs go to another pack.
 func (s *Store) sparse(dead map[manifest.Digest]blobLocation) []*pack {
@@ -226,12 +218,9 @@ func (s *Store) rewrite(p *pack, digests []manifest.Digest, dead map[manifest.Di
 func (s *Store) empty(p *pack) error {
 	// Blobs that were stored after Collect began can be here as well, so ask the index.
 	for _, r := range s.recordsOf(p) {
-		err := s.move(p, r)
-		if errors.Is(err, ErrCorrupt) {
+		if err := s.move(p, r); errors.Is(err, ErrCorrupt) {
 			s.logger.Error("blob store: " + err.Error())
-			continue
-		}
-		if err != nil {
+		} else if err != nil {
 			return err
 		}
 	}

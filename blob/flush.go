@@ -53,14 +53,11 @@ func (s *Store) flush() error {
 	if s.isClosed() {
 		return ErrClosed
 	}
-	return errors.Join(s.flushPacks(), s.flushLoose())
-}
-
-func (s *Store) flushPacks() error {
-	if err := s.rescue(); err != nil {
-		return err
+	err := s.rescue()
+	if err == nil {
+		err = s.syncCurrentPack()
 	}
-	return s.syncCurrentPack()
+	return errors.Join(err, s.flushLoose())
 }
 
 // syncCurrentPack flushes the current pack. After it has succeeded, all records are durable.
@@ -104,11 +101,16 @@ func (s *Store) rescue() error {
 		return err
 	}
 	for _, p := range failed {
-		if err := s.moveFrom(p, p.flushed); err != nil {
-			if errors.Is(err, ErrCorrupt) {
-				return s.fail(err)
+		flushed := p.flushed
+		for _, r := range s.recordsOf(p) {
+			if r.offset < flushed {
+				continue
 			}
-			return err
+			if err := s.move(p, r); errors.Is(err, ErrCorrupt) {
+				return s.fail(err)
+			} else if err != nil {
+				return err
+			}
 		}
 		s.appending.Lock()
 		s.failed = slices.DeleteFunc(s.failed, func(q *pack) bool { return q == p })
@@ -126,19 +128,6 @@ func (s *Store) fail(err error) error {
 		s.lost = fmt.Errorf("%w: %w", ErrLost, err)
 	}
 	return s.lost
-}
-
-// moveFrom appends every blob of p from the offset on to the current pack.
-func (s *Store) moveFrom(p *pack, offset int64) error {
-	for _, r := range s.recordsOf(p) {
-		if r.offset < offset {
-			continue
-		}
-		if err := s.move(p, r); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // move appends a record of p to the current pack. If the record does not verify, the store

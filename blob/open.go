@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/klauspost/compress/s2"
 
@@ -45,14 +44,8 @@ func open(dir string, o Options, d disk) (_ *Store, err error) {
 
 		hurtPacks: map[uint32]struct{}{}, hurt: wait.NewSignal(),
 	}
-	s.buffers = sync.Pool{New: func() any {
-		b := make([]byte, headerSize+o.SmallLimit+1)
-		return &b
-	}}
-	s.packing = sync.Pool{New: func() any {
-		b := make([]byte, headerSize+s2.MaxEncodedLen(int(o.SmallLimit)))
-		return &b
-	}}
+	s.buffers.New = func() any { return new(make([]byte, headerSize+o.SmallLimit+1)) }
+	s.packing.New = func() any { return new(make([]byte, headerSize+s2.MaxEncodedLen(int(o.SmallLimit)))) }
 	s.unpackers.New = func() any { return new(unpacker) }
 	s.arrivals = make(chan *Arrival)
 	s.room.spare = func() bool { return s.trimPartials(0) }
@@ -129,18 +122,17 @@ func (s *Store) layOut() error {
 func (s *Store) readID() error {
 	path := filepath.Join(s.dir, "id")
 	b, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		s.id = cluster.NewStoreID()
+		return s.writeLine(path, filepath.Join(s.dir, "tmp", "id"), os.O_EXCL, s.id)
+	}
 	if err == nil {
 		s.id = strings.TrimSpace(string(b))
 		if !strings.HasPrefix(s.id, "s-") || len(s.id) != 34 {
 			return fmt.Errorf("%s does not hold a store's id; remove the whole store, and its content is fetched anew", path)
 		}
-		return nil
 	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	s.id = cluster.NewStoreID()
-	return s.writeLine(path, filepath.Join(s.dir, "tmp", "id"), os.O_EXCL, s.id)
+	return err
 }
 
 // readPacks reads all packs, oldest first, so that the newer of two copies is used. The
@@ -212,10 +204,8 @@ func (s *Store) readPack(n uint32) (p *pack, whole bool, err error) {
 	}
 	if whole {
 		p.end = size // damage behind the last record included
-	} else {
-		if err := errors.Join(f.Truncate(p.end), s.disk.sync(f)); err != nil {
-			return nil, false, err
-		}
+	} else if err := errors.Join(f.Truncate(p.end), s.disk.sync(f)); err != nil {
+		return nil, false, err
 	}
 	p.flushed = p.end
 	s.used += p.end

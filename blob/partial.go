@@ -90,9 +90,6 @@ func (s *Store) keepPartial(path string, d manifest.Digest, size int64) {
 	_ = s.disk.remove(path)
 }
 
-// dropPartial removes the kept beginning of a blob.
-func (s *Store) dropPartial(d manifest.Digest) { _ = s.disk.remove(s.partialPath(d)) }
-
 // trimPartials removes old files, and the oldest ones if there are more than most. It
 // reports whether it has removed any.
 func (s *Store) trimPartials(most int) (some bool) {

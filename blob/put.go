@@ -48,22 +48,13 @@ func (s *Store) Put(r io.Reader) (manifest.BlobRef, error) {
 	if r, ok := r.(Sized); ok {
 		size = max(size, r.Space())
 	}
-	return s.putLarge(size, &prefixedReader{(*buf)[headerSize:], r})
+	return s.putLarge(size, &prefixedReader{io.MultiReader(bytes.NewReader((*buf)[headerSize:]), r), r})
 }
 
 // prefixedReader returns the bytes that were already read from r, and then the rest.
 type prefixedReader struct {
-	begun []byte
-	r     io.Reader
-}
-
-func (b *prefixedReader) Read(p []byte) (int, error) {
-	if len(b.begun) == 0 {
-		return b.r.Read(p)
-	}
-	n := copy(p, b.begun)
-	b.begun = b.begun[n:]
-	return n, nil
+	io.Reader
+	r io.Reader
 }
 
 // Clone implements Cloner.
@@ -74,7 +65,7 @@ func (b *prefixedReader) Clone(to *os.File) error {
 	}
 	err := c.Clone(to)
 	if err == nil {
-		b.begun = nil
+		b.Reader = b.r
 	}
 	return err
 }
@@ -174,10 +165,10 @@ func (s *Store) keep(ref manifest.BlobRef, buf []byte, source recordSource) erro
 // putLarge stores the content of r, which takes at least size bytes.
 func (s *Store) putLarge(size int64, r io.Reader) (manifest.BlobRef, error) {
 	path, ref, err := s.spool(size, r)
-	if err != nil {
-		return manifest.BlobRef{}, err
+	if err == nil {
+		err = s.adopt(path, ref)
 	}
-	if err := s.adopt(path, ref); err != nil {
+	if err != nil {
 		return manifest.BlobRef{}, err
 	}
 	return ref, nil
@@ -219,7 +210,7 @@ func (s *Store) putSpooled(ref manifest.BlobRef, f *os.File, h manifest.Hasher, 
 		_ = s.disk.remove(f.Name())
 		return err
 	}
-	s.dropPartial(ref.Digest)
+	_ = s.disk.remove(s.partialPath(ref.Digest))
 	return s.adopt(f.Name(), ref)
 }
 

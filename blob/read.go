@@ -56,14 +56,10 @@ func (s *Store) open(d manifest.Digest) (*Reader, error) {
 		r.section = io.NewSectionReader(p.file, int64(at.offset), at.size)
 		return r, nil
 	}
-	path := s.loosePath(d)
-	if at.pack == pending {
-		path = s.pendingPath(d)
-	}
-	r.file = path
-	f, err := os.Open(path)
+	r.file = s.ownPath(d, at)
+	f, err := os.Open(r.file)
 	if err != nil {
-		if errors.Is(err, fs.ErrNotExist) && s.lostFile(d, at, path) {
+		if errors.Is(err, fs.ErrNotExist) && s.lostFile(d, at, r.file) {
 			err = r.corrupt()
 		}
 		return nil, err

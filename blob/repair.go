@@ -41,7 +41,7 @@ func (s *Store) Repair() error {
 			s.mu.Unlock()
 			return err
 		}
-		if err := s.drop(p, func(path string) error { return s.putAside(path) }); err != nil {
+		if err := s.drop(p, s.putAside); err != nil {
 			return err
 		}
 	}
@@ -53,13 +53,12 @@ func (s *Store) takeHurt() (list []*pack) {
 	s.appending.Lock()
 	defer s.appending.Unlock()
 	s.mu.Lock()
-	hurt := s.hurtPacks
-	s.hurtPacks = map[uint32]struct{}{}
-	for n := range hurt {
+	for n := range s.hurtPacks {
 		if p, ok := s.packs[n]; ok {
 			list = append(list, p)
 		}
 	}
+	clear(s.hurtPacks)
 	s.mu.Unlock()
 	if p := s.current; p != nil && slices.Contains(list, p) {
 		s.endPack()
@@ -92,13 +91,9 @@ func (s *Store) forgetCorrupt(d manifest.Digest, at blobLocation) {
 	if at.pack != loose && at.pack != pending {
 		return
 	}
-	path := s.loosePath(d)
-	if at.pack == pending {
-		path = s.pendingPath(d)
-	}
 	s.used -= at.size
 	delete(s.pending, d)
-	if err := s.putAside(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := s.putAside(s.ownPath(d, at)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.logger.Warn("blob store: a corrupt blob cannot be moved away; it is found again at the next start", "error", err)
 	}
 }

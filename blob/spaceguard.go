@@ -70,22 +70,21 @@ type Shortage struct {
 	Large int64
 }
 
-func (r *spaceGuard) shortage() (Shortage, error) {
+// Shortage returns the space that must be freed.
+func (s *Store) Shortage() (Shortage, error) {
+	r := &s.room
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	free, err := r.free(r.dir)
 	usual := 2*r.reserve + r.reserve/2
-	s := Shortage{Usual: max(0, usual-free), Large: max(0, usual+2*r.largest-free)}
+	short := Shortage{Usual: max(0, usual-free), Large: max(0, usual+2*r.largest-free)}
 	r.largest = 0
-	return s, err
+	return short, err
 }
 
 // Low returns a channel that gets a signal when the disk is nearly full, before new blobs
 // are refused. One goroutine may wait for it.
 func (s *Store) Low() <-chan struct{} { return s.room.low }
-
-// Shortage returns the space that must be freed.
-func (s *Store) Shortage() (Shortage, error) { return s.room.shortage() }
 
 // explain turns the system's error into a *RoomError if the disk is full.
 func (r *spaceGuard) explain(err error, n int64) error {

@@ -201,6 +201,14 @@ func (s *Store) unset(d manifest.Digest) {
 
 func (s *Store) packPath(n uint32) string { return filepath.Join(s.dir, "packs", packName(n)) }
 
+// ownPath returns the file of a large blob.
+func (s *Store) ownPath(d manifest.Digest, at blobLocation) string {
+	if at.pack == pending {
+		return s.pendingPath(d)
+	}
+	return s.loosePath(d)
+}
+
 func (s *Store) loosePath(d manifest.Digest) string {
 	return filepath.Join(s.dir, "loose", d.String())
 }

@@ -1,6 +1,7 @@
 package checkout
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -71,9 +72,8 @@ func changedAt(name string) (time.Time, error) {
 
 // tidy removes the entries that a program has added to a directory.
 func (c *Copy) tidy(dir manifest.Path) error {
-	at := "."
+	at := cmp.Or(string(dir), ".")
 	if dir != "" {
-		at = string(dir)
 		if info, err := c.root.Lstat(at); err != nil || !info.IsDir() {
 			return fmt.Errorf("%s is no directory any more (%w)", dir, err)
 		}

@@ -144,24 +144,14 @@ func (c *Codec) unpack(from *pool[*zstd.Decoder], packed []byte, size int, opts 
 	if err := d.ResetWithOptions(bytes.NewReader(packed), opts...); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
-	out, err := readAll(d, size)
-	if err != nil {
-		return nil, err
-	}
-	from.Put(d)
-	return out, nil
-}
-
-// readAll reads exactly size bytes and then the end.
-func readAll(r io.Reader, size int) ([]byte, error) {
 	out := make([]byte, size)
-	if _, err := io.ReadFull(r, out); err != nil {
+	if _, err := io.ReadFull(d, out); err != nil {
 		return nil, malformed(err)
 	}
-	var one [1]byte
-	if n, err := io.ReadFull(r, one[:]); n > 0 || !errors.Is(err, io.EOF) {
+	if n, err := io.ReadFull(d, make([]byte, 1)); n > 0 || !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%w: more than %d bytes", ErrMalformed, size)
 	}
+	from.Put(d)
 	return out, nil
 }
 

@@ -16,15 +16,6 @@ type outgoingBlob struct {
 	partial int64           // bytes of the content that the receiver already has
 }
 
-// wholeBlobs returns blobs that are sent whole.
-func wholeBlobs(refs []manifest.BlobRef) []outgoingBlob {
-	out := make([]outgoingBlob, len(refs))
-	for i, ref := range refs {
-		out[i].ref = ref
-	}
-	return out
-}
-
 // cutter cuts blobs into pieces: several small blobs for one message, or many messages
 // for a large blob. It is for one goroutine.
 type cutter struct {
@@ -130,15 +121,6 @@ func (c *cutter) read(b []byte) (last bool, err error) {
 		return false, errors.Join(errors.New("the stored blob has another size"), err)
 	}
 	return true, nil
-}
-
-// abort gives up the current blob and tells the receiver.
-func (c *cutter) abort(o outgoingBlob) []*pb.Piece {
-	if c.cur == nil {
-		return nil
-	}
-	c.close()
-	return []*pb.Piece{broken(o.ref)}
 }
 
 func (c *cutter) close() {

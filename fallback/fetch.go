@@ -227,10 +227,9 @@ func (f *fetch) requeue(it *fetchItem, peer cluster.NodeID, why error) {
 // fail stops asking a peer. A peer that was only silent is asked again if no other one
 // can help.
 func (f *fetch) fail(peer cluster.NodeID, err error) {
-	var quiet *StalledError
 	f.mu.Lock()
 	f.failed = append(f.failed, peer)
-	if errors.As(err, &quiet) && !slices.Contains(f.retried, peer) {
+	if errors.As(err, new(*StalledError)) && !slices.Contains(f.retried, peer) {
 		f.failedQuiet = append(f.failedQuiet, peer)
 	}
 	f.working = slices.DeleteFunc(f.working, func(p cluster.NodeID) bool { return p == peer })

@@ -149,12 +149,8 @@ func (a *peerFetch) request(items []*fetchItem) error {
 		return nil
 	}
 	a.dog.progress(true)
-	return a.sendError(a.stream.Send(m))
-}
-
-// sendError returns the reason for a failed Send, which gRPC tells only through Recv.
-func (a *peerFetch) sendError(err error) error {
-	if errors.Is(err, io.EOF) {
+	err := a.stream.Send(m)
+	if errors.Is(err, io.EOF) { // gRPC tells the reason only through Recv
 		_, err = a.stream.Recv()
 	}
 	return err

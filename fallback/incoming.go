@@ -29,10 +29,7 @@ type incomingBlob struct {
 // because the wall clock may be changed.
 type activity struct{ at atomic.Pointer[time.Time] }
 
-func (p *activity) touch() {
-	now := time.Now()
-	p.at.Store(&now)
-}
+func (p *activity) touch() { p.at.Store(new(time.Now())) }
 
 // idleFor may only be called after touch.
 func (p *activity) idleFor() time.Duration { return time.Since(*p.at.Load()) }

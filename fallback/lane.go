@@ -141,7 +141,11 @@ func (l *lane) session(first *batch) (err error) {
 		}
 	}()
 	s.take(first)
-	if err := s.connect(); err != nil {
+	conn, err := l.push.peers.Conn(s.ctx, l.key.peer)
+	if err == nil {
+		s.stream, err = pb.NewContentClient(conn).Push(s.ctx)
+	}
+	if err != nil {
 		close(received)
 		return s.cause(err)
 	}
@@ -149,20 +153,14 @@ func (l *lane) session(first *batch) (err error) {
 		defer close(received)
 		s.cancel(s.receive())
 	}()
-	if err := s.send(first); err != nil {
+	if err = s.send(first); err == nil {
+		err = s.serve()
+	}
+	if err != nil {
 		<-received // only Recv returns the reason for a failed Send
 		return s.cause(err)
 	}
-	return s.serve(received)
-}
-
-func (s *session) connect() error {
-	conn, err := s.lane.push.peers.Conn(s.ctx, s.lane.key.peer)
-	if err != nil {
-		return err
-	}
-	s.stream, err = pb.NewContentClient(conn).Push(s.ctx)
-	return err
+	return nil
 }
 
 // cause returns the reason why the session was ended, or else err.
@@ -180,16 +178,15 @@ func (s *session) cause(err error) error {
 
 // serve is the sending side. It sends new offers before pieces, so that the answers to
 // the offers travel at the same time as the pieces.
-func (s *session) serve(received <-chan struct{}) error {
+func (s *session) serve() (err error) {
 	idle := time.NewTimer(s.lane.push.limits.idleTimeout)
 	defer idle.Stop()
-	for {
+	for err == nil {
 		in := s.lane.in
 		b, n := s.state()
 		if n >= maxOpenBatches {
 			in = nil
 		}
-		var err error
 		if b != nil {
 			select {
 			case fresh := <-in:
@@ -213,11 +210,8 @@ func (s *session) serve(received <-chan struct{}) error {
 				}
 			}
 		}
-		if err != nil {
-			<-received
-			return s.cause(err)
-		}
 	}
+	return err
 }
 
 // state returns the batch whose pieces are next, and the number of open batches.
@@ -247,11 +241,12 @@ func (s *session) send(b *batch) error {
 		m.Offer.Blobs = append(m.Offer.Blobs, infoOf(blobInfo{BlobRef: ref, base: b.bases[ref.Digest]}))
 	}
 	if s.lane.key.class == eager {
-		queue := wholeBlobs(b.refs)
+		queue := make([]outgoingBlob, len(b.refs))
 		saved := len(b.bases) > 0 && s.lane.push.capabilitiesOf(s.lane.key.peer).deltas
-		for i := range queue {
+		for i, ref := range b.refs {
+			queue[i].ref = ref
 			if saved {
-				queue[i].base = b.bases[queue[i].ref.Digest]
+				queue[i].base = b.bases[ref.Digest]
 			}
 		}
 		m.Offer.Eager = true
@@ -273,8 +268,9 @@ func (s *session) sendPieces(b *batch) error {
 	s.mu.Unlock()
 	m := &pb.PushRequest{}
 	if dropped {
-		if len(need) > 0 {
-			m.Pieces = s.cut.abort(need[0])
+		if len(need) > 0 && s.cut.cur != nil { // give up the current blob, and tell the receiver
+			s.cut.close()
+			m.Pieces = []*pb.Piece{broken(need[0].ref)}
 		}
 		need = nil
 	} else {

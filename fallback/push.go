@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -103,11 +104,8 @@ func (p *Push) Limit(perSecond int64) { p.limiter.set(perSecond) }
 // NewPush returns the Push of the node self. logger may be nil. No goroutine runs
 // before the first use; Close ends them all.
 func NewPush(self cluster.NodeID, store Store, peers Peers, logger *slog.Logger) *Push {
-	if logger == nil {
-		logger = slog.New(slog.DiscardHandler)
-	}
 	p := &Push{
-		self: self, store: store, peers: peers, logger: logger, limits: defaultLimits(),
+		self: self, store: store, peers: peers, logger: cmp.Or(logger, slog.New(slog.DiscardHandler)), limits: defaultLimits(),
 		limiter: newSendLimiter(0), deltas: newDeltaCache(store), capabilities: map[cluster.NodeID]capabilities{},
 		lanes: map[laneKey]*lane{}, transfers: map[cluster.NodeID]int{}, openStreams: map[callKey]int{},
 	}
@@ -168,14 +166,12 @@ func (p *Push) enter() bool {
 
 // spawn runs f on a goroutine that Close waits for. It returns false after Close.
 func (p *Push) spawn(f func()) bool {
-	if !p.enter() {
-		return false
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.closed {
+		p.wg.Go(f)
 	}
-	go func() {
-		defer p.wg.Done()
-		f()
-	}()
-	return true
+	return !p.closed
 }
 
 // partialSize returns how many bytes of a large blob are already here.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -148,15 +149,11 @@ func (r *receiver) message() (more bool, err error) {
 // the sender has to make progress, and during a long flush the sender is told that this
 // node is still working.
 func (r *receiver) wait() (*pb.PushRequest, error) {
-	var stall, tick <-chan time.Time
+	var stall <-chan time.Time
 	if len(r.batches) > r.waiting {
-		t := time.NewTimer(r.push.limits.stallTimeout)
-		defer t.Stop()
-		stall = t.C
+		stall = time.After(r.push.limits.stallTimeout)
 	}
-	t := time.NewTicker(r.push.limits.stallTimeout / 4)
-	defer t.Stop()
-	tick = t.C
+	tick := time.Tick(r.push.limits.stallTimeout / 4)
 	for {
 		select {
 		case m := <-r.in:
@@ -177,10 +174,9 @@ func (r *receiver) wait() (*pb.PushRequest, error) {
 			return nil, ErrClosed
 		case <-tick:
 			since := r.flushing.Load()
-			if r.waiting == 0 && (since == nil || time.Since(*since) > r.push.limits.maxFlush) {
-				continue
+			if r.waiting != 0 || since != nil && time.Since(*since) <= r.push.limits.maxFlush {
+				r.sendKeepalive()
 			}
-			r.sendKeepalive()
 		}
 	}
 }
@@ -195,12 +191,10 @@ func (r *receiver) respond(m *pb.PushResponse) error {
 // handOver passes v to another goroutine of the receiver. It returns errStalled if that
 // goroutine does not accept it in time.
 func handOver[T any](r *receiver, to chan<- T, v T, within time.Duration) error {
-	t := time.NewTimer(within)
-	defer t.Stop()
 	select {
 	case to <- v:
 		return nil
-	case <-t.C:
+	case <-time.After(within):
 		return errStalled
 	case <-r.ctx.Done():
 		return context.Cause(r.ctx)
@@ -266,12 +260,10 @@ func (r *receiver) piece() (*pb.Piece, error) {
 // continue them.
 func (r *receiver) refuseAll(d manifest.Digest, why error) error {
 	for id, b := range r.batches {
-		for _, ref := range b.blobs {
-			if ref.Digest == d && !b.refused {
-				b.refused = true
-				if err := r.refuse(id, why); err != nil {
-					return err
-				}
+		if !b.refused && slices.ContainsFunc(b.blobs, func(n blobInfo) bool { return n.Digest == d }) {
+			b.refused = true
+			if err := r.refuse(id, why); err != nil {
+				return err
 			}
 		}
 	}
@@ -359,8 +351,7 @@ func (r *receiver) flush() {
 		for len(r.ended) > 0 { // no other goroutine receives from it
 			ids = append(ids, <-r.ended)
 		}
-		begun := time.Now()
-		r.flushing.Store(&begun)
+		r.flushing.Store(new(time.Now()))
 		err := r.push.store.Flush()
 		r.flushing.Store(nil)
 		for _, id := range ids {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,10 +25,8 @@ func (e *wholeNeededError) Unwrap() error { return e.error }
 
 // asWholeNeeded wraps err in a wholeNeededError if it is one of those.
 func asWholeNeeded(err error, those ...error) error {
-	for _, e := range those {
-		if errors.Is(err, e) {
-			return &wholeNeededError{err}
-		}
+	if slices.ContainsFunc(those, func(e error) bool { return errors.Is(err, e) }) {
+		return &wholeNeededError{err}
 	}
 	return err
 }
@@ -107,13 +106,12 @@ func (t *blobReceiver) patch(form uint32, base manifest.Digest, in *spool) error
 
 // awaitSlot waits until a delta may be applied; only a few are at a time.
 func (t *blobReceiver) awaitSlot() error {
-	tick := time.NewTicker(t.push.limits.switchTimeout / 3)
-	defer tick.Stop()
+	tick := time.Tick(t.push.limits.switchTimeout / 3)
 	for {
 		select {
 		case t.push.deltas.slots <- struct{}{}:
 			return nil
-		case <-tick.C:
+		case <-tick:
 			t.keepAlive()
 		case <-t.push.ctx.Done():
 			return ErrClosed

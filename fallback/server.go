@@ -177,11 +177,8 @@ var errStalled = errors.New("no progress")
 
 // statusOf converts an error to a gRPC status that says which end is at fault.
 func statusOf(err error) error {
-	var protocol *ProtocolError
 	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &protocol):
+	case errors.As(err, new(*ProtocolError)):
 		return status.Error(codes.InvalidArgument, err.Error())
 	case errors.Is(err, ErrClosed):
 		return status.Error(codes.Unavailable, err.Error())

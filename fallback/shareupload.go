@@ -74,9 +74,6 @@ func (l *shareUpload) run(ctx context.Context, plan []laneBatches, open func(man
 	}
 }
 
-// offersTo reports whether a peer is offered parcels.
-func (l *shareUpload) offersTo(peer cluster.NodeID) bool { return l != nil && l.readers[peer] }
-
 // release gives the parcels up. By now all offers are answered and run has returned.
 func (l *shareUpload) release() {
 	if l == nil {

@@ -39,10 +39,18 @@ func (p *Push) Spread(ctx context.Context, blobs []manifest.BlobRef, bases manif
 	nodes := otherNodes(to, p.self)
 	bases = p.localBases(refs, bases)
 	if p.share != nil && len(bases) > 0 && len(p.share.Readers(nodes)) >= minShareReaders {
-		bases = p.worthwhileBases(ctx, refs, bases)
+		for _, ref := range refs {
+			m := p.deltas.get(ctx, ref, bases[ref.Digest])
+			if m == nil { // no delta is small enough, so the blob can go through the share
+				delete(bases, ref.Digest)
+			}
+			p.deltas.release(m)
+		}
 	}
 	plan := planLanes(refs, bases)
-	s := p.newSpreadCall(plan, p.newShareUpload(plan, nodes), len(nodes)+1)
+	// answers has room for all nodes, so no goroutine waits to deliver its result.
+	s := &spreadCall{push: p, plan: plan, upload: p.newShareUpload(plan, nodes), answers: make(chan nodeResult, len(nodes)+1)}
+	s.ctx, s.cancel = context.WithCancel(p.ctx)
 	s.start(nodes)
 	return s.gather(ctx, append(nodes, p.self), enough)
 }
@@ -58,13 +66,6 @@ type spreadCall struct {
 	cancel        context.CancelFunc
 	running       atomic.Int64
 	retainsDeltas bool // keeps the deltas that were made for this call
-}
-
-func (p *Push) newSpreadCall(plan []laneBatches, upload *shareUpload, nodes int) *spreadCall {
-	// answers has room for all nodes, so no goroutine waits to deliver its result.
-	s := &spreadCall{push: p, plan: plan, upload: upload, answers: make(chan nodeResult, nodes)}
-	s.ctx, s.cancel = context.WithCancel(p.ctx)
-	return s
 }
 
 // start starts the flush of the own store, the upload to the share, and the transfers.
@@ -203,19 +204,6 @@ func (p *Push) localBases(refs []manifest.BlobRef, bases manifest.Bases) manifes
 	return ours
 }
 
-// worthwhileBases returns the bases for which a delta is small enough to be sent
-// instead of the content. All other blobs can go through the share.
-func (p *Push) worthwhileBases(ctx context.Context, refs []manifest.BlobRef, bases manifest.Bases) manifest.Bases {
-	some := manifest.Bases{}
-	for _, ref := range refs {
-		if m := p.deltas.get(ctx, ref, bases[ref.Digest]); m != nil {
-			some[ref.Digest] = bases[ref.Digest]
-			p.deltas.release(m)
-		}
-	}
-	return some
-}
-
 // planLanes decides which blobs travel together. Blobs that may be sent as deltas are
 // kept apart from the others, which can go through the share.
 func planLanes(refs []manifest.BlobRef, bases manifest.Bases) []laneBatches {
@@ -300,7 +288,7 @@ func (p *Push) sendTo(ctx context.Context, peer cluster.NodeID, plan []laneBatch
 	stores := make([]string, len(plan))
 	for i, part := range plan {
 		lanes.Go(func() (err error) {
-			stores[i], err = p.sendBatches(ctx, laneKey{peer, part.class}, part.batches, upload.offersTo(peer))
+			stores[i], err = p.sendBatches(ctx, laneKey{peer, part.class}, part.batches, upload != nil && upload.readers[peer])
 			return err
 		})
 	}

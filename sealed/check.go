@@ -20,14 +20,17 @@ func check(file string, buckets []string) error {
 // returns. Inspect returns a *DamagedError if the structure of the file is damaged or found returns an
 // error, and ErrInUse if another process writes the file.
 func Inspect(file string, found func(bucket, key, stored []byte) error) error {
-	return inspect(file, func(r io.ReaderAt, size int64) error {
-		m, err := readMetas(r, size)
-		if err != nil {
-			return err
-		}
-		w := walker{r: r, meta: m, seen: map[uint64]bool{}, found: found}
-		return w.walk()
-	})
+	return inspect(file, func(r io.ReaderAt, size int64) error { return walkValues(r, size, found) })
+}
+
+// walkValues checks the structure of a file, and calls found for each value.
+func walkValues(r io.ReaderAt, size int64, found func(bucket, key, stored []byte) error) error {
+	m, err := readMetas(r, size)
+	if err != nil {
+		return err
+	}
+	w := walker{r: r, meta: m, seen: map[uint64]bool{}, found: found}
+	return w.page(nil, m.root, nil, nil)
 }
 
 func inspect(file string, content func(r io.ReaderAt, size int64) error) error {
@@ -69,14 +72,9 @@ func (r retryReaderAt) ReadAt(b []byte, offset int64) (n int, err error) {
 
 // checkContent compares each value with its checksum, and all values with the seal.
 func checkContent(r io.ReaderAt, size int64, buckets []string) error {
-	m, err := readMetas(r, size)
-	if err != nil {
-		return err
-	}
 	var have, want seal
 	sealedAt := 0
-	w := walker{r: r, meta: m, seen: map[uint64]bool{}}
-	w.found = func(bucket, key, stored []byte) error {
+	err := walkValues(r, size, func(bucket, key, stored []byte) (err error) {
 		if string(bucket) == string(sealBucket) {
 			sealedAt++
 			want, err = decodeSeal(stored)
@@ -91,8 +89,8 @@ func checkContent(r io.ReaderAt, size int64, buckets []string) error {
 		}
 		have.add(sum)
 		return nil
-	}
-	if err := w.walk(); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	if sealedAt != 1 || have != want {

@@ -36,24 +36,21 @@ func Open(file string, buckets ...string) (db *DB, fresh bool, err error) {
 		err = create(file, buckets)
 	}
 	if err == nil {
-		err = check(file, buckets)
+		db, err = openChecked(file, buckets, false)
 	}
-	if err != nil {
-		return nil, fresh, err
-	}
-	bolt, err := openBolt(file, false)
-	if err != nil {
-		return nil, fresh, err
-	}
-	return &DB{file: file, bolt: bolt}, fresh, nil
+	return db, fresh, err
 }
 
 // OpenReadOnly is Open for a file that exists. It needs no write permission, and Update fails.
 func OpenReadOnly(file string, buckets ...string) (*DB, error) {
+	return openChecked(file, buckets, true)
+}
+
+func openChecked(file string, buckets []string, readOnly bool) (*DB, error) {
 	if err := check(file, buckets); err != nil {
 		return nil, err
 	}
-	bolt, err := openBolt(file, true)
+	bolt, err := openBolt(file, readOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +93,7 @@ func create(file string, buckets []string) error {
 				return err
 			}
 		}
-		stored, _ := wrap(sealBucket, sealKey, seal{}.encode())
-		return tx.Bucket(sealBucket).Put(sealKey, stored)
+		return tx.Bucket(sealBucket).Put(sealKey, Wrap(sealBucket, sealKey, seal{}.encode()))
 	})
 	if err = errors.Join(err, bolt.Close()); err != nil {
 		return err
@@ -200,8 +196,7 @@ func update(tx *Tx, fn func(*Tx) error) error {
 	if err := fn(tx); err != nil {
 		return err
 	}
-	stored, _ := wrap(sealBucket, sealKey, tx.seal.encode())
-	return b.Put(sealKey, stored)
+	return b.Put(sealKey, Wrap(sealBucket, sealKey, tx.seal.encode()))
 }
 
 // CopyTo writes the current content to another file.

@@ -93,10 +93,6 @@ type walker struct {
 	found func(bucket, key, stored []byte) error
 }
 
-func (w *walker) walk() error {
-	return w.page(nil, w.meta.root, nil, nil)
-}
-
 // page walks a page and what lies below it. bucket is nil for the tree of the
 // buckets. All keys are at least low and, unless high is nil, below high.
 func (w *walker) page(bucket []byte, id uint64, low, high []byte) error {

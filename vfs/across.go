@@ -45,7 +45,7 @@ func (r *Root) PlaceCopy(name string, p manifest.Path, replace bool) error {
 			_ = unix.Unlinkat(dirfd, temp, 0)
 			return mountPoint(err)
 		}
-		return syncNames(dirfd)
+		return withDir(dirfd, ".", 0, fsync) // dirfd was opened with O_PATH
 	})
 }
 
@@ -146,7 +146,7 @@ func (r *Root) RemoveChecked(p manifest.Path, expect Stat) error {
 		if err := unix.Unlinkat(dirfd, temp, 0); err != nil {
 			return err
 		}
-		return syncNames(dirfd)
+		return withDir(dirfd, ".", 0, fsync)
 	})
 }
 
@@ -156,9 +156,4 @@ func mountPoint(err error) error {
 		return ErrMountPoint
 	}
 	return err
-}
-
-// syncNames flushes the names in a directory that was opened with O_PATH.
-func syncNames(dirfd int) error {
-	return withDir(dirfd, ".", 0, fsync)
 }

@@ -2,7 +2,6 @@ package vfs
 
 import (
 	"errors"
-	"strconv"
 
 	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
@@ -29,7 +28,7 @@ func chmodat(dirfd int, name string, expect Stat, mode uint32) error {
 	err = unix.Fchmodat(fd, "", mode&0o7777, unix.AT_EMPTY_PATH)
 	if unsupported(err) || errors.Is(err, unix.EPERM) {
 		// fchmodat2 came with Linux 6.6, and some sandboxes forbid it.
-		return unix.Chmod("/proc/self/fd/"+strconv.Itoa(fd), mode&0o7777)
+		return unix.Chmod(procPath(fd), mode&0o7777)
 	}
 	return err
 }

@@ -52,6 +52,12 @@ func (d *descriptor) close() error {
 	return nil
 }
 
+// stat is fstat.
+func (d *descriptor) stat() (st Stat, err error) {
+	err = d.do(func(fd int) (err error) { st, err = fstat(fd); return err })
+	return st, err
+}
+
 // read lets a function read from the descriptor.
 func (d *descriptor) read(call func(FD) (int, error)) (n int, err error) {
 	err = d.do(func(fd int) (err error) { n, err = call(FD(fd)); return err })

@@ -56,13 +56,9 @@ func (d dir) rmdir(name string) bool {
 // openat opens a file relative to dirfd. Child processes do not inherit the descriptor, a
 // terminal does not become the controlling one, and a signal does not interrupt the call.
 // Leases cause many signals.
-func openat(dirfd int, name string, flags int, mode uint32) (int, error) {
-	for {
-		fd, err := unix.Openat(dirfd, name, flags|unix.O_CLOEXEC|unix.O_NOCTTY, mode)
-		if !errors.Is(err, unix.EINTR) {
-			return fd, err
-		}
-	}
+func openat(dirfd int, name string, flags int, mode uint32) (fd int, err error) {
+	err = RetryEINTR(func() error { fd, err = unix.Openat(dirfd, name, flags|unix.O_CLOEXEC|unix.O_NOCTTY, mode); return err })
+	return fd, err
 }
 
 // beneath opens a path below dirfd and follows no symlink in any element.

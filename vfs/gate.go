@@ -267,7 +267,10 @@ func pass[T any](g *Gate, mount int, op string, patience time.Duration, fn func(
 	done := make(chan result[T], 1)
 	go func() { // it ends with fn; a call that hangs in the kernel cannot be ended
 		var v T
-		err := g.ask(op)
+		var err error
+		if g.before != nil {
+			err = g.before(op, g.path)
+		}
 		if err == nil {
 			v, err = fn()
 		}
@@ -315,13 +318,6 @@ func pass[T any](g *Gate, mount int, op string, patience time.Duration, fn func(
 func (g *Gate) replaced(mount int) bool {
 	now := g.mountID()
 	return mount != 0 && now != 0 && now != mount
-}
-
-func (g *Gate) ask(op string) error {
-	if g.before == nil {
-		return nil
-	}
-	return g.before(op, g.path)
 }
 
 // came notes that a call has ended. It reports whether its caller still waits, and returns the refused

@@ -73,8 +73,7 @@ func (f *gatedFS) long(op, path string, fn func() error) error {
 
 // hung adds operation and path to a *HungError.
 func hung(op, path string, err error) error {
-	var h *HungError
-	if errors.As(err, &h) {
+	if h, ok := errors.AsType[*HungError](err); ok {
 		return pathError(op, path, h)
 	}
 	return err
@@ -90,10 +89,6 @@ func askLong[T any](f *gatedFS, op, path string, fn func() (T, error)) (T, error
 	return v, hung(op, path, err)
 }
 
-func (f *gatedFS) close(path string, fn func() error) error {
-	return hung("close", path, f.gate.closeIn(f.mount, "close", fn))
-}
-
 // Check reads the kernel's list of mounts first. So it also answers if the root is on a mount that
 // hangs and that was replaced by another one.
 func (f *gatedFS) Check() error {
@@ -104,7 +99,9 @@ func (f *gatedFS) Check() error {
 }
 
 func (f *gatedFS) Free() (int64, error) { return ask(f, "statfs", "", f.FS.Free, nil) }
-func (f *gatedFS) Close() error         { return f.close("", f.FS.Close) }
+func (f *gatedFS) Close() error {
+	return hung("close", "", f.gate.closeIn(f.mount, "close", f.FS.Close))
+}
 
 func (f *gatedFS) Lstat(p manifest.Path) (Stat, error) {
 	return ask(f, "lstat", string(p), func() (Stat, error) { return f.FS.Lstat(p) }, nil)

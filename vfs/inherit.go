@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 	"strings"
@@ -19,14 +20,7 @@ type Owner struct {
 
 // of returns user and group for a file that would belong to those of like.
 func (o Owner) of(like Stat) (uid, gid uint32) {
-	uid, gid = like.UID, like.GID
-	if o.UID != nil {
-		uid = *o.UID
-	}
-	if o.GID != nil {
-		gid = *o.GID
-	}
-	return uid, gid
+	return *cmp.Or(o.UID, &like.UID), *cmp.Or(o.GID, &like.GID)
 }
 
 // The extended attributes that matter here.

@@ -94,15 +94,12 @@ func (k *leaseKeeper) take(f *descriptor) (*lease, error) {
 	if k.unsubscribe == nil {
 		k.unsubscribe = k.host.Notify(k.signals, unix.SIGIO)
 	}
-	err := f.do(func(fd int) error {
-		// Without an owner the kernel sends the signal to the current thread, which can
-		// have ended by then.
-		if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETOWN, k.pid); err != nil {
-			return err
-		}
-		_, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_RDLCK)
-		return err
-	})
+	// Without an owner the kernel sends the signal to the current thread, which can
+	// have ended by then.
+	_, err := l.fcntl(unix.F_SETOWN, k.pid)
+	if err == nil {
+		_, err = l.fcntl(unix.F_SETLEASE, unix.F_RDLCK)
+	}
 	switch {
 	case errors.Is(err, unix.EAGAIN):
 		return nil, ErrWriter
@@ -122,12 +119,7 @@ func (k *leaseKeeper) take(f *descriptor) (*lease, error) {
 
 // check asks the kernel about a lease and releases it if a writer waits. k.mu is held.
 func (k *leaseKeeper) check(l *lease) {
-	kind := -1
-	_ = l.file.do(func(fd int) (err error) {
-		kind, err = unix.FcntlInt(uintptr(fd), unix.F_GETLEASE, 0)
-		return err
-	})
-	if kind != unix.F_RDLCK {
+	if kind, _ := l.fcntl(unix.F_GETLEASE, 0); kind != unix.F_RDLCK {
 		l.intact = false
 		k.drop(l)
 	}
@@ -136,10 +128,14 @@ func (k *leaseKeeper) check(l *lease) {
 // drop releases a lease. k.mu is held.
 func (k *leaseKeeper) drop(l *lease) {
 	delete(k.leases, l)
-	_ = l.file.do(func(fd int) error {
-		_, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_UNLCK)
-		return err
-	})
+	_, _ = l.fcntl(unix.F_SETLEASE, unix.F_UNLCK)
+}
+
+// fcntl returns -1 with an error.
+func (l *lease) fcntl(cmd, arg int) (int, error) {
+	n := -1
+	err := l.file.do(func(fd int) (err error) { n, err = unix.FcntlInt(uintptr(fd), cmd, arg); return err })
+	return n, err
 }
 
 func (k *leaseKeeper) held(l *lease) bool {

@@ -75,26 +75,22 @@ func makeMarkerDir(root dir) error {
 		return err
 	}
 	defer inner.close() //nolint:errcheck // a directory has no unwritten data
-	return root.do(func(rootfd int) error {
-		return inner.do(func(fd int) error {
-			want, err := fstat(rootfd)
-			if err != nil {
-				return err
-			}
-			is, err := fstat(fd)
-			if err != nil {
-				return err
-			}
-			// Errors are ignored, because some file systems keep no owners or modes.
-			if (is.UID != want.UID || is.GID != want.GID) && unix.Fchown(fd, int(want.UID), int(want.GID)) != nil {
-				_ = unix.Fchown(fd, -1, int(want.GID))
-			}
-			if mode := want.Mode | 0o700 | is.Mode&0o070; mode != is.Mode { // an operator may have let a group of daemons in
-				_ = unix.Fchmod(fd, mode)
-			}
-			return nil
-		})
-	})
+	want, err := root.stat()
+	if err != nil {
+		return err
+	}
+	is, err := inner.stat()
+	if err != nil {
+		return err
+	}
+	// Errors are ignored, because some file systems keep no owners or modes.
+	if (is.UID != want.UID || is.GID != want.GID) && unix.Fchown(inner.fd, int(want.UID), int(want.GID)) != nil {
+		_ = unix.Fchown(inner.fd, -1, int(want.GID))
+	}
+	if mode := want.Mode | 0o700 | is.Mode&0o070; mode != is.Mode { // an operator may have let a group of daemons in
+		_ = unix.Fchmod(inner.fd, mode)
+	}
+	return nil
 }
 
 // writeInside replaces a file in the .gatesync directory. It makes the directory if needed.

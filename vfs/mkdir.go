@@ -39,7 +39,9 @@ func (r *Root) placeNewDir(dirfd int, name string, mode uint32) error {
 		if err := unix.Mkdirat(stage, staged, 0o700); err != nil {
 			return err
 		}
-		err := r.inheritDir(stage, staged, dirfd, parent, mode|parent.Mode&unix.S_ISGID)
+		err := withDir(stage, staged, unix.O_NOFOLLOW, func(fd int) error {
+			return r.inheritDir(fd, dirfd, parent, mode|parent.Mode&unix.S_ISGID)
+		})
 		if err == nil {
 			r.paused()
 			err = unix.Renameat2(stage, staged, dirfd, name, unix.RENAME_NOREPLACE)
@@ -53,12 +55,7 @@ func (r *Root) placeNewDir(dirfd int, name string, mode uint32) error {
 
 // inheritDir gives a staged directory its mode, and the owner and attributes of a new directory in dirfd.
 // It fails if the daemon may not set one of them.
-func (r *Root) inheritDir(stage int, staged string, dirfd int, parent Stat, mode uint32) error {
-	fd, err := openat(stage, staged, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
-	if err != nil {
-		return err
-	}
-	defer unix.Close(fd) //nolint:errcheck // a directory has no unwritten data
+func (r *Root) inheritDir(fd, dirfd int, parent Stat, mode uint32) error {
 	attributes := directoryGives(dirfd)
 	if acl, ok := attributes[xattrACL]; ok {
 		attributes[xattrDefaultACL] = acl

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -60,13 +61,10 @@ func mountIn(mountinfo, path string) (Mount, error) {
 // earlier mount shows it already. systemd makes such mounts for ReadWritePaths=.
 // They say nothing about whether a file system is mounted there.
 func boundOntoItself(m Mount, earlier []Mount) bool {
-	for _, e := range earlier {
-		if m.Root != "/" && m.Major == e.Major && m.Minor == e.Minor && under(m.Root, e.Root) &&
-			filepath.Join(e.Point, strings.TrimPrefix(m.Root, e.Root)) == m.Point {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(earlier, func(e Mount) bool {
+		return m.Root != "/" && m.Major == e.Major && m.Minor == e.Minor && under(m.Root, e.Root) &&
+			filepath.Join(e.Point, strings.TrimPrefix(m.Root, e.Root)) == m.Point
+	})
 }
 
 func under(path, point string) bool {

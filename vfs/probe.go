@@ -63,8 +63,7 @@ func probeMove(rootfd, stage int, local bool) error {
 // restrictsMoves reports whether a directory has a project quota or is encrypted.
 func restrictsMoves(dirfd int) bool {
 	const encrypted, projectInherit = 0x800, 0x20000000 // see ioctl_iflags(2)
-	flags, err := unix.IoctlGetUint32(dirfd, unix.FS_IOC_GETFLAGS)
-	return err == nil && flags&(encrypted|projectInherit) != 0
+	return chattrFlags(dirfd)&(encrypted|projectInherit) != 0
 }
 
 // probeName returns a random name, because several nodes can probe a shared mount at once.
@@ -109,14 +108,9 @@ func (r *Root) probe() (c Capabilities, err error) {
 // writer", and it breaks the lease for the daemon's own renames, so that no deletion would
 // ever be done. SMB behaves alike.
 func leasable(d *descriptor) bool {
-	own := false
-	_ = d.do(func(fd int) error {
-		var st unix.Statfs_t
-		err := unix.Fstatfs(fd, &st)
-		own = err == nil && !slices.Contains([]int64{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC}, int64(st.Type))
-		return err
-	})
-	return own
+	var st unix.Statfs_t
+	return d.do(func(fd int) error { return unix.Fstatfs(fd, &st) }) == nil &&
+		!slices.Contains([]int64{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC}, int64(st.Type))
 }
 
 // probeLease takes a lease on a file that no program writes.

@@ -119,11 +119,11 @@ func OpenRoot(path string, o Options) (*Root, error) {
 
 // sharedByGroup reports whether the root has Capabilities.GroupWrite.
 func (r *Root) sharedByGroup() bool {
-	var st Stat
-	if r.mount.Local() || os.Geteuid() == 0 || r.root.do(func(fd int) (err error) { st, err = fstat(fd); return err }) != nil {
+	if r.mount.Local() || os.Geteuid() == 0 {
 		return false
 	}
-	return int(st.UID) != os.Geteuid() && st.Mode&0o020 != 0
+	st, err := r.root.stat()
+	return err == nil && int(st.UID) != os.Geteuid() && st.Mode&0o020 != 0
 }
 
 // paused lets a test act between a look and a change.
@@ -213,21 +213,15 @@ func (r *Root) removeUnusedStaging() {
 
 // Free implements FS.
 func (r *Root) Free() (free int64, err error) {
-	err = r.root.do(func(fd int) error {
-		var st unix.Statfs_t
-		if err := unix.Fstatfs(fd, &st); err != nil {
-			return err
-		}
-		free = int64(st.Bavail) * st.Bsize
-		return nil
-	})
-	return free, pathError("statfs", r.path, err)
+	var st unix.Statfs_t
+	err = r.root.do(func(fd int) error { return unix.Fstatfs(fd, &st) })
+	return int64(st.Bavail) * st.Bsize, pathError("statfs", r.path, err)
 }
 
 // Lstat implements Looker.
 func (r *Root) Lstat(p manifest.Path) (st Stat, err error) {
 	if p == "" {
-		err = r.root.do(func(fd int) (err error) { st, err = fstat(fd); return err })
+		st, err = r.root.stat()
 		return st.on(r.host), pathError("lstat", "", err)
 	}
 	err = r.in("lstat", p, func(dirfd int, name string) (err error) {

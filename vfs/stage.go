@@ -8,11 +8,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// staged validates the name and calls fn with the staging directory.
-func (r *Root) staged(op, name string, fn func(fd int) error) error {
-	return withStagedName(r.stage.do, op, name, fn)
-}
-
 // withStagedName validates the name and passes fn to a method of the stagingArea.
 func withStagedName(use func(func(fd int) error) error, op, name string, fn func(fd int) error) error {
 	if err := stagedName(name); err != nil {
@@ -83,14 +78,14 @@ func (r *Root) StageLink(name, target string) error {
 
 // StatStaged implements Stager.
 func (r *Root) StatStaged(name string) (st Stat, err error) {
-	err = r.staged("lstat", name, func(dirfd int) (err error) { st, err = lstatWithMask(dirfd, name); return err })
+	err = withStagedName(r.stage.do, "lstat", name, func(dirfd int) (err error) { st, err = lstatWithMask(dirfd, name); return err })
 	return st.on(r.host), err
 }
 
 // OpenStaged implements Stager.
 func (r *Root) OpenStaged(name string) (File, error) {
 	var f *file
-	err := r.staged("open", name, func(dirfd int) (err error) {
+	err := withStagedName(r.stage.do, "open", name, func(dirfd int) (err error) {
 		if f, err = r.openFile(dirfd, name); !errors.Is(err, fs.ErrPermission) {
 			return err
 		}
@@ -109,7 +104,7 @@ func (r *Root) OpenStaged(name string) (File, error) {
 
 // ReadlinkStaged implements Stager.
 func (r *Root) ReadlinkStaged(name string) (target string, err error) {
-	err = r.staged("readlink", name, func(dirfd int) (err error) { target, err = readlinkat(dirfd, name); return err })
+	err = withStagedName(r.stage.do, "readlink", name, func(fd int) (err error) { target, err = readlinkat(fd, name); return err })
 	return target, err
 }
 

@@ -159,14 +159,10 @@ func (s *stagingArea) close() error {
 }
 
 // removed reports whether an open directory was removed. Nothing can be made in it after that.
-func removed(d *descriptor) (gone bool) {
-	_ = d.do(func(fd int) error {
-		var st unix.Stat_t
-		err := unix.Fstat(fd, &st)
-		gone = err == nil && st.Nlink == 0 || errors.Is(err, unix.ESTALE)
-		return nil
-	})
-	return gone
+func removed(d *descriptor) bool {
+	var st unix.Stat_t
+	err := d.do(func(fd int) error { return unix.Fstat(fd, &st) })
+	return err == nil && st.Nlink == 0 || errors.Is(err, unix.ESTALE)
 }
 
 // make makes and opens the directory. It tries again if another node of the same directory has

@@ -185,10 +185,9 @@ func checkPrivate(parent, stage int, path string) error {
 // statNewFile returns owner and mode of a file that is made in dirfd with mode 0600.
 // The file has no name where the file system can do that.
 func statNewFile(dirfd int) (Stat, error) {
-	name := ""
 	fd, err := openat(dirfd, ".", unix.O_TMPFILE|unix.O_WRONLY, 0o600)
 	if err != nil {
-		name = manifest.MarkerDir + "-" + probeName()
+		name := manifest.MarkerDir + "-" + probeName()
 		if fd, err = openat(dirfd, name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_NOFOLLOW, 0o600); err != nil {
 			return Stat{}, err
 		}

@@ -59,7 +59,7 @@ func parse(r io.Reader) (Document, error) {
 	}
 	d := xml.NewDecoder(bytes.NewReader(doc))
 	d.CharsetReader = func(_ string, converted io.Reader) (io.Reader, error) { return converted, nil }
-	p := printer{spaces: newNamespaces()}
+	p := printer{spaces: &namespaces{bound: map[string][]string{}, used: map[string]bool{"": true}}}
 	for {
 		from := d.InputOffset()
 		token, err := d.Token()

@@ -17,10 +17,6 @@ type namespaces struct {
 	used  map[string]bool     // has each declared or used namespace
 }
 
-func newNamespaces() *namespaces {
-	return &namespaces{bound: map[string][]string{}, used: map[string]bool{"": true}}
-}
-
 // enter takes the declarations of an element, and returns its other attributes.
 func (n *namespaces) enter(attributes []xml.Attr) (others []xml.Attr) {
 	var prefixes []string

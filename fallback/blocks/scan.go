@@ -3,6 +3,7 @@ package blocks
 import (
 	"errors"
 	"io"
+	"sync"
 
 	"github.com/gatesync/gatesync/delta"
 )
@@ -56,16 +57,13 @@ func (s *scan) run(r io.Reader, length int64, old *List, also func([]byte)) (cop
 		}
 		fresh := buf[have : have+n]
 		have, left = have+n, left-int64(n)
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			also(fresh)
-		}()
+		var beside sync.WaitGroup
+		beside.Go(func() { also(fresh) })
 		if s.at == 0 && s.off == 0 && delta.BeginsZip(buf[:have]) {
 			s.cut = delta.NewZipCutter(size/4, size, plain).Cut
 		}
 		used := s.advance(buf[:have], need, left == 0)
-		<-done
+		beside.Wait()
 		if left == 0 {
 			break
 		}

@@ -13,35 +13,30 @@ import (
 
 // removeUnused removes this node's parcels that no transfer needs any more.
 func (s *Share) removeUnused() {
-	type due struct {
-		name string
-		in   *os.Root
-		size int64
-	}
-	var gone []due
+	gone := map[string]int64{} // their sizes
 	s.mu.Lock()
-	if s.dir != nil {
-		for name, p := range s.parcels {
-			if p.users == 0 && !p.removeAt.IsZero() && !time.Now().Before(p.removeAt) {
-				gone = append(gone, due{name, s.dir, p.size})
-				delete(s.parcels, name)
-			}
+	dir := s.dir
+	for name, p := range s.parcels {
+		if dir != nil && p.users == 0 && !p.removeAt.IsZero() && !time.Now().Before(p.removeAt) {
+			gone[name] = p.size
+			delete(s.parcels, name)
 		}
 	}
 	s.mu.Unlock()
-	for i, d := range gone {
-		err := s.gate.Do("remove a parcel", func() error { return d.in.Remove(blobsDir + "/" + d.name) })
+	for name, size := range gone {
+		err := s.gate.Do("remove a parcel", func() error { return dir.Remove(blobsDir + "/" + name) })
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		delete(gone, name)
 		s.mu.Lock()
-		if err == nil || errors.Is(err, fs.ErrNotExist) {
-			s.parcelBytes -= d.size
-			s.mu.Unlock()
-			continue
-		}
-		for _, d := range gone[i:] { // the next check tries again
-			s.parcels[d.name] = &parcel{size: d.size, dir: d.in, removeAt: time.Now(), complete: true}
-		}
+		s.parcelBytes -= size
 		s.mu.Unlock()
-		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, size := range gone { // the next check tries again
+		s.parcels[name] = &parcel{size: size, dir: dir, removeAt: time.Now(), complete: true}
 	}
 }
 

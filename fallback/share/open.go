@@ -1,6 +1,7 @@
 package share
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -146,7 +147,7 @@ func (s *Share) open() error {
 	if err != nil {
 		return err
 	}
-	nonce := newNonce()
+	nonce := rand.Text()
 	dir, err := vfs.Pass(s.gate, "register", func() (*os.Root, error) { return s.register(top, nonce) }, func(dir *os.Root) { _ = errors.Join(dir.Close(), top.Close()) })
 	if err != nil {
 		if !errors.Is(err, vfs.ErrHung) {
@@ -225,7 +226,7 @@ func openRegular(dir *os.Root, name string) (*os.File, error) {
 
 // writeSmall writes a temporary file, flushes it, and renames it to name.
 func writeSmall(dir *os.Root, name string, content []byte, mode os.FileMode) (err error) {
-	part := name + "." + newNonce() + partSuffix
+	part := name + "." + rand.Text() + partSuffix
 	f, err := dir.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package share
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -94,12 +95,11 @@ func (s *Share) Put(ctx context.Context, refs []manifest.BlobRef, open func(mani
 		s.failures = 0
 	}
 	s.mu.Unlock()
-	var own *storeError
 	switch {
 	case err == nil:
 		s.written.add(len(refs), size)
 		s.logger.Debug("wrote a parcel to the share", "blobs", len(refs), "bytes", size, "took", time.Since(began).String())
-	case errors.As(err, &own), ctx.Err() != nil: // the share is not at fault
+	case errors.As(err, new(*storeError)), ctx.Err() != nil: // the share is not at fault
 	default:
 		s.callFailed(err)
 	}
@@ -139,7 +139,7 @@ func (e *storeError) Unwrap() error { return e.error }
 
 // write writes the parcel to a temporary file, flushes it, and renames it.
 func (s *Share) write(ctx context.Context, dir *os.Root, name string, refs []manifest.BlobRef, open func(manifest.Digest) (io.ReadCloser, error)) (err error) {
-	part := blobsDir + "/" + name + "." + newNonce() + partSuffix
+	part := blobsDir + "/" + name + "." + rand.Text() + partSuffix
 	f, err := vfs.Pass(s.gate, "create", func() (*os.File, error) {
 		return dir.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	}, func(f *os.File) { _ = f.Close() })
@@ -335,9 +335,8 @@ func (s *Share) Read(ctx context.Context, refs []manifest.BlobRef, needed func(m
 // readFailed handles a parcel that could not be read. One with wrong content is removed
 // and logged once.
 func (s *Share) readFailed(dir *os.Root, file string, err error) error {
-	var wrong *WrongBytesError
 	switch {
-	case errors.As(err, &wrong):
+	case errors.As(err, new(*WrongBytesError)):
 		s.mu.Lock()
 		fresh := !s.loggedWrong[file]
 		if len(s.loggedWrong) < 1024 {

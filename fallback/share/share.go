@@ -3,7 +3,6 @@ package share
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -115,9 +114,7 @@ type Config struct {
 
 // New returns the share of a node. It does not touch the mount; Run does.
 func New(c Config) *Share {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	s := &Share{
 		path: c.Path, cluster: c.Cluster, self: c.Self, memberNonces: c.MemberNonces, checkApart: c.CheckApart, logger: c.Logger, wake: wait.NewSignal(),
 		unusable: "not checked yet", since: time.Now(), seenNonces: map[cluster.NodeID]string{}, readFailures: map[cluster.NodeID]readFailure{},
@@ -126,10 +123,7 @@ func New(c Config) *Share {
 	if s.checkApart == nil {
 		s.checkApart = func(string) error { return nil }
 	}
-	s.limits = DefaultLimits()
-	if c.Limits != nil {
-		s.limits = *c.Limits
-	}
+	s.limits = *cmp.Or(c.Limits, new(DefaultLimits()))
 	s.gate = vfs.NewGate(s.path).WithPatience(s.limits.CallWithin, s.limits.FlushWithin)
 	s.gate.Before(c.Before)
 	return s
@@ -360,10 +354,9 @@ func remedy(err error) string {
 // stableReason returns a failure without the parts that change at each attempt, such as
 // the name of a temporary file. It keeps the log from repeating itself.
 func stableReason(err error) string {
-	var hung *vfs.HungError
 	var errno unix.Errno
 	switch {
-	case errors.As(err, &hung):
+	case errors.As(err, new(*vfs.HungError)):
 		return vfs.ErrHung.Error()
 	case errors.As(err, &errno):
 		return errno.Error()
@@ -440,15 +433,12 @@ func (s *Share) Status() Status {
 			st.Peers = append(st.Peers, id)
 		}
 	}
-	slices.SortFunc(st.Peers, func(a, b cluster.NodeID) int { return cmp.Compare(a, b) })
+	slices.Sort(st.Peers)
 	for id, d := range s.readFailures {
 		st.ReadFailures[id] = d.why
 	}
 	return st
 }
-
-// newNonce returns a name that was never used before.
-func newNonce() string { return rand.Text() }
 
 // validNonce reports whether the nonce of a member can be part of a file name.
 func validNonce(n string) bool {

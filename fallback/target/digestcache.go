@@ -46,8 +46,6 @@ const (
 	digestedSize = 2 + 4*8 + manifest.DigestSize
 )
 
-func newDigests(file string) *digestCache { return &digestCache{file: file, now: time.Now} }
-
 // load reads the digests that an earlier push has kept. A damaged file has none.
 func (d *digestCache) load() {
 	d.known, d.next, d.same, d.fresh, d.read, d.files, d.unsure = nil, 0, nil, nil, 0, 0, 0

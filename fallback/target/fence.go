@@ -1,14 +1,15 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -44,10 +45,7 @@ type pusherMark struct {
 }
 
 func (m pusherMark) olderThan(n pusherMark) bool {
-	if m.Incarnation != n.Incarnation {
-		return m.Incarnation < n.Incarnation
-	}
-	return m.Epoch < n.Epoch
+	return cmp.Or(cmp.Compare(m.Incarnation, n.Incarnation), cmp.Compare(m.Epoch, n.Epoch)) < 0
 }
 
 // fence remembers, for one tree, the newest pusher of each cluster. It has a file of
@@ -61,17 +59,8 @@ func (r *Receiver) fence(tree string) fence {
 
 func (f fence) read() (map[string]pusherMark, error) {
 	marks := map[string]pusherMark{}
-	b, err := os.ReadFile(f.file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return marks, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(b, &marks)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w; remove the file while no push is running (it only lists past pushers)", f.file, err)
-	}
-	return marks, nil
+	err := readJSON(f.file, &marks, "remove the file while no push is running (it only lists past pushers)")
+	return marks, err
 }
 
 // admit lets a pusher of a cluster in, unless a newer one was here. From then on no
@@ -132,19 +121,7 @@ func mayFollow(newest, m pusherMark, names []string) error {
 	return nil
 }
 
-// isNewest reports an error if a pusher is no longer the newest one of its cluster.
-func (f fence) isNewest(cluster string, m pusherMark) error {
-	marks, err := f.read()
-	if err != nil {
-		return err
-	}
-	if newest := marks[cluster]; newest != m {
-		return staleError(newest, m)
-	}
-	return nil
-}
-
-func staleError(newest, m pusherMark) error {
+func staleError(newest, m pusherMark) *RefusedError {
 	if newest.Incarnation == m.Incarnation && newest.Epoch == m.Epoch {
 		return refused(CodeStale, "another session of this pusher (epoch %d) has begun, so this one has to stop", m.Epoch)
 	}
@@ -169,20 +146,19 @@ func (f fence) enter(ctx context.Context, l *link, hello *pb.PushHello) (guarded
 // is one, watch cancels the context and closes the stream.
 func (f fence) watch(ctx context.Context, l *link, cluster string, m pusherMark) (guarded context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var watching sync.WaitGroup
+	watching.Go(func() {
 		periodic.Every(ctx, fenceCheckInterval, func() {
-			var stale *RefusedError
-			if err := f.isNewest(cluster, m); errors.As(err, &stale) {
+			if marks, err := f.read(); err == nil && marks[cluster] != m {
+				stale := staleError(marks[cluster], m)
 				cancel(stale)
 				l.evict(stale)
 			}
 		})
-	}()
+	})
 	return ctx, func() {
 		cancel(nil)
-		<-done
+		watching.Wait()
 	}
 }
 

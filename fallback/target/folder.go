@@ -2,6 +2,7 @@ package target
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
@@ -52,7 +54,7 @@ func OpenFolder(dir, digests string) (*Folder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the folder to push: %w", err)
 	}
-	f := &Folder{root: r, digests: newDigests(digests), stamps: map[manifest.Path]stamp{}}
+	f := &Folder{root: r, digests: &digestCache{file: digests, now: time.Now}, stamps: map[manifest.Path]stamp{}}
 	if digests != "" {
 		f.versions.dir = digests + ".blocks"
 	}
@@ -194,13 +196,7 @@ func (f *Folder) read(ctx context.Context) (*manifest.Manifest, []Line, error) {
 	s := &folderScan{f: f, dirs: look.dirs, ctx: ctx, m: manifest.New()}
 	s.buffers.New = func() any { return new([readBuffer]byte) }
 	s.readers.SetLimit(max(2, runtime.GOMAXPROCS(0)))
-	err := s.dir("")
-	if werr := s.readers.Wait(); err == nil {
-		err = werr
-	}
-	if err == nil {
-		err = ctx.Err()
-	}
+	err := cmp.Or(s.dir(""), s.readers.Wait(), ctx.Err())
 	if err == nil {
 		f.foot, f.settled = look.foot, len(s.lines) == 0 && f.digests.allStill()
 		f.versions.tidy(s.m)
@@ -221,12 +217,7 @@ func (s *folderScan) set(p manifest.Path, e manifest.Entry) {
 	s.m.Set(p, manifest.Node{Entry: e})
 }
 
-func name(p manifest.Path) string {
-	if p == "" {
-		return "."
-	}
-	return string(p)
-}
+func name(p manifest.Path) string { return cmp.Or(string(p), ".") }
 
 // pendingFile is a file whose digest is not known.
 type pendingFile struct {

@@ -109,9 +109,9 @@ func (l *link) close() {
 	l.heartbeats.Wait()
 }
 
-// explain returns the reason why an operation of the stream has failed.
+// explain returns the reason why an operation of the stream has failed, or nil if it has not.
 func (l *link) explain(err error) error {
-	if c := l.cause.Load(); c != nil {
+	if c := l.cause.Load(); c != nil && err != nil {
 		return *c
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -155,10 +155,8 @@ func (l *link) write(kind byte, payload []byte) error {
 	if _, err := l.w.Write(head); err != nil {
 		return l.explain(err)
 	}
-	if _, err := l.w.Write(payload); err != nil {
-		return l.explain(err)
-	}
-	return nil
+	_, err := l.w.Write(payload)
+	return l.explain(err)
 }
 
 func (l *link) writeMsg(kind byte, m proto.Message) error {
@@ -180,10 +178,7 @@ func (l *link) send(kind byte, m proto.Message) error {
 func (l *link) flush() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.w.Flush(); err != nil {
-		return l.explain(err)
-	}
-	return nil
+	return l.explain(l.w.Flush())
 }
 
 // next reads a frame. The payload is valid until the next call.

@@ -38,12 +38,6 @@ type requestQueue struct {
 	ended error
 }
 
-func newRequestQueue() *requestQueue {
-	q := &requestQueue{}
-	q.cond = sync.NewCond(&q.mu)
-	return q
-}
-
 func (q *requestQueue) add(n contentRequest) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -75,7 +69,8 @@ func (q *requestQueue) take(wait bool) (n contentRequest, ok bool) {
 
 // sendContent sends what the target requests, until its report comes.
 func (x *treePush) sendContent() error {
-	q := newRequestQueue()
+	q := &requestQueue{}
+	q.cond = sync.NewCond(&q.mu)
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		err := x.readAnswers(q)

@@ -155,12 +155,12 @@ func (f *contentReceiver) sign(i int) (*base, delta.Signature) {
 	}
 	if size <= maxBaseInMemory {
 		old := make([]byte, size)
-		if n, _ := from.ReadAt(old, 0); n < len(old) {
-			_ = open.Close()
+		n, _ := from.ReadAt(old, 0)
+		_ = open.Close()
+		if n < len(old) {
 			return nil, delta.Signature{}
 		}
 		from, b.cost = bytes.NewReader(old), len(old)
-		_ = open.Close()
 		open = nil
 	}
 	b.Closer, b.files = open, len(open)

@@ -41,7 +41,10 @@ func (x *treeReceiver) sendList(ctx context.Context, m *pb.PushTree) error {
 		return fmt.Errorf("look at %s: %w", x.tree.Path, err)
 	}
 	x.root = root.Digest()
-	if err := x.awaitRoot(m); err != nil {
+	if err = x.readSourceState(m); err == nil && m.GetChanged() {
+		err = x.readSourceState(m) // its root digest follows
+	}
+	if err != nil {
 		return err
 	}
 	if string(x.root[:]) == string(m.GetRootDigest()) {
@@ -61,15 +64,6 @@ func (x *treeReceiver) sendList(ctx context.Context, m *pb.PushTree) error {
 		}
 	}
 	return x.l.send(frameHave, &pb.PushHave{Sums: sums, End: true})
-}
-
-// awaitRoot waits for the root digest of a source that was still reading.
-func (x *treeReceiver) awaitRoot(m *pb.PushTree) error {
-	err := x.readSourceState(m)
-	if err == nil && m.GetChanged() {
-		err = x.readSourceState(m)
-	}
-	return err
 }
 
 // readSourceState waits for the next message of a source that was still reading. That has its root

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -130,16 +131,6 @@ func (x *treeReceiver) fetch(ctx context.Context, p *plan) error {
 	}
 	f.dropUnavailable(p)
 	return nil
-}
-
-// roomFor refuses content that does not fit on the disk.
-func (r *Receiver) roomFor(bytes int64) error {
-	free, err := freeOn(r.cfg.DataDir)
-	if err != nil || bytes == 0 || bytes <= free-r.cfg.Reserve {
-		return nil // writing will show it
-	}
-	return refused(CodeRoom, "no room for %d bytes on the target's disk (%d are free, and %d of them are reserved; data directory %s); free some space and push again; content that has arrived is not sent again",
-		bytes, free, r.cfg.Reserve, r.cfg.DataDir)
 }
 
 // receiveAll reads content until all requests are answered.
@@ -391,17 +382,12 @@ func (f *contentReceiver) dropUnavailable(p *plan) {
 	if len(f.unavailable) == 0 {
 		return
 	}
-	out := p.steps[:0]
-	for _, st := range p.steps {
-		why := ""
-		if st.Op == loop.PutFile {
-			why = f.unavailable[st.New.Entry.Digest]
-		}
-		if why == "" || f.x.r.blobs.Has(st.New.Entry.Digest) {
-			out = append(out, st)
-			continue
+	p.steps = slices.DeleteFunc(p.steps, func(st loop.Step) bool {
+		why := f.unavailable[st.New.Entry.Digest]
+		if st.Op != loop.PutFile || why == "" || f.x.r.blobs.Has(st.New.Entry.Digest) {
+			return false
 		}
 		f.x.line(Line{st.Path, WhatFailed, why, st.New.Entry.Size})
-	}
-	p.steps = out
+		return true
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/delta"
@@ -152,13 +153,10 @@ type digestingWriter struct {
 }
 
 func (d *digestingWriter) Write(b []byte) (int, error) {
-	digested := make(chan struct{})
-	go func() {
-		defer close(digested)
-		_, _ = d.h.Write(b) // never fails
-	}()
+	var digesting sync.WaitGroup
+	digesting.Go(func() { _, _ = d.h.Write(b) }) // never fails
 	n, err := vfs.WriteSparse(d.file, b, d.n, (*os.File).WriteAt)
-	<-digested // of no use after an error
+	digesting.Wait() // of no use after an error
 	d.n += int64(n)
 	if err == nil {
 		err = d.back.Wrote(d.file, d.n)

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"errors"
@@ -69,12 +70,8 @@ type Receiver struct {
 
 // OpenReceiver opens or creates the data directory of a target.
 func OpenReceiver(cfg ReceiverConfig) (*Receiver, error) {
-	if cfg.Limit == (manifest.DeleteLimit{}) {
-		cfg.Limit = manifest.DefaultDeleteLimit()
-	}
-	if cfg.Log == nil {
-		cfg.Log = slog.New(slog.DiscardHandler)
-	}
+	cfg.Limit = cmp.Or(cfg.Limit, manifest.DefaultDeleteLimit())
+	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	for _, t := range cfg.Trees {
 		if _, err := manifest.NewIgnore(t.Preset, t.Ignore); err != nil {
 			return nil, fmt.Errorf("tree %s: %w", t.Name, err)
@@ -93,19 +90,6 @@ func makeDataDir(dir string) error {
 		return fmt.Errorf("make the data directory: %w; name another one with --remote-data-dir (push) or --data-dir (receive)", err)
 	}
 	return nil
-}
-
-// lockDir makes sure that only one process uses a data directory.
-func lockDir(dir string) (*os.File, error) {
-	f, err := os.OpenFile(filepath.Join(dir, "receive.lock"), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		_ = f.Close()
-		return nil, refused(CodeBusy, "another gatesync receive is using %s; try again when it has ended, or push with --wait", dir)
-	}
-	return f, nil
 }
 
 // Close closes the data directory. Call it after every Serve has returned.
@@ -135,10 +119,9 @@ func (r *Receiver) serve(ctx context.Context, conn io.ReadWriteCloser, admitted 
 	defer l.close()
 	defer context.AfterFunc(ctx, func() { l.abort(context.Cause(ctx)) })()
 	err := r.session(ctx, l, admitted)
-	if err == nil {
-		return nil
+	if err != nil {
+		l.refuse(err)
 	}
-	l.refuse(err)
 	return err
 }
 
@@ -208,15 +191,6 @@ func (r *Receiver) admit(h *pb.PushHello) error {
 	return nil
 }
 
-// findTree returns a tree that can be pushed to.
-func (r *Receiver) findTree(name string) (config.Tree, error) {
-	i := slices.IndexFunc(r.cfg.Trees, func(t config.Tree) bool { return t.Name == name })
-	if i < 0 {
-		return config.Tree{}, refused(CodeTree, "this target has no tree %q", printable(name))
-	}
-	return r.cfg.Trees[i], nil
-}
-
 // claim reserves a tree for one session. A dry run needs no data directory.
 func (r *Receiver) claim(name string, dryRun bool) (release func(), err error) {
 	r.mu.Lock()
@@ -245,9 +219,13 @@ func (r *Receiver) openDataDir() (err error) {
 	if err := makeDataDir(r.partialDir()); err != nil {
 		return err
 	}
-	lock, err := lockDir(r.cfg.DataDir)
+	lock, err := os.OpenFile(filepath.Join(r.cfg.DataDir, "receive.lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
+	}
+	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil { // only one process may use the directory
+		_ = lock.Close()
+		return refused(CodeBusy, "another gatesync receive is using %s; try again when it has ended, or push with --wait", r.cfg.DataDir)
 	}
 	blobs, err := blob.Open(filepath.Join(r.cfg.DataDir, "blobs"), blob.Options{Reserve: r.cfg.Reserve, Log: r.cfg.Log})
 	if err != nil {
@@ -269,10 +247,8 @@ func (r *Receiver) tidy(ctx context.Context, live map[manifest.Digest]struct{}) 
 	defer cancel()
 	lives := func(d manifest.Digest) bool { _, ok := live[d]; return ok }
 	err := r.blobs.Discard(lives) // the tree has flushed it
-	if _, cerr := r.blobs.Collect(ctx, lives); err == nil {
-		err = cerr
-	}
-	if err != nil {
+	_, cerr := r.blobs.Collect(ctx, lives)
+	if err := cmp.Or(err, cerr); err != nil {
 		r.cfg.Log.Warn("cannot remove unused blobs", "err", err)
 	}
 	left, _ := os.ReadDir(r.partialDir())

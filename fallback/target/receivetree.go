@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -64,11 +65,11 @@ func (r *Receiver) treeDir(name string) string { return filepath.Join(r.cfg.Data
 
 // serveTree changes one tree to what the source has.
 func (r *Receiver) serveTree(ctx context.Context, l *link, hello *pb.PushHello, m *pb.PushTree) error {
-	tree, err := r.findTree(m.GetName())
-	if err != nil {
-		return err
+	i := slices.IndexFunc(r.cfg.Trees, func(t config.Tree) bool { return t.Name == m.GetName() })
+	if i < 0 {
+		return refused(CodeTree, "this target has no tree %q", printable(m.GetName()))
 	}
-	tree = withPushersRules(tree, hello)
+	tree := withPushersRules(r.cfg.Trees[i], hello)
 	if owner := hello.GetOwner(); owner != "" && owner != tree.Owner {
 		if tree.Owner != "" || r.cfg.Secret != nil {
 			return refused(CodeRoot, "this target chooses the owner of tree %s itself; leave out --chown", tree.Name)
@@ -129,7 +130,7 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 		return err
 	}
 	stateFile := filepath.Join(r.treeDir(tree.Name), "pushed.json")
-	if x.state, err = readState(stateFile); err != nil {
+	if err := readJSON(stateFile, &x.state, "remove the file, which only says who pushed last"); err != nil {
 		return err
 	}
 	if err := x.adoptPresetLimit(stateFile); err != nil {
@@ -269,10 +270,7 @@ func (x *treeReceiver) apply(ctx context.Context, p plan) (deleted int, err erro
 				keepParents(x.keptDirs, res.Path)
 				x.line(Line{res.Path, WhatHeld, whyIgnoredInside, 0})
 			default:
-				why := "not done"
-				if res.Err != nil {
-					why = res.Err.Error()
-				}
+				why := cmp.Or(res.Err, errors.New("not done")).Error()
 				keepParents(x.keptDirs, res.Path)
 				x.line(Line{res.Path, WhatFailed, why, st.New.Entry.Size})
 			}

@@ -14,15 +14,6 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// freeOn returns the free bytes on the disk of a directory.
-func freeOn(dir string) (int64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, err
-	}
-	return int64(st.Bavail) * st.Bsize, nil
-}
-
 // roomError turns the errors of a full disk into a refusal that says what to do.
 func roomError(err error) error {
 	if errors.Is(err, blob.ErrNoRoom) || errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
@@ -30,6 +21,18 @@ func roomError(err error) error {
 			strings.TrimSuffix(text.WithoutRetry(err.Error()), "; free some"))
 	}
 	return err
+}
+
+// roomFor refuses content that does not fit on the disk.
+func (r *Receiver) roomFor(bytes int64) error {
+	var st unix.Statfs_t
+	err := unix.Statfs(r.cfg.DataDir, &st)
+	free := int64(st.Bavail) * st.Bsize
+	if err != nil || bytes == 0 || bytes <= free-r.cfg.Reserve {
+		return nil // writing will show it
+	}
+	return refused(CodeRoom, "no room for %d bytes on the target's disk (%d are free, and %d of them are reserved; data directory %s); "+
+		"free some space and push again; content that has arrived is not sent again", bytes, free, r.cfg.Reserve, r.cfg.DataDir)
 }
 
 // liveContent adds the digests of all conflicts of this target.

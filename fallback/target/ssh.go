@@ -122,7 +122,10 @@ func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
 		return nil, err
 	}
 	if pipe, ok := c.in.(syscall.Conn); ok {
-		widen(pipe)
+		if raw, err := pipe.SyscallConn(); err == nil {
+			// With a larger buffer, the two ends need not take turns. A failure only costs speed.
+			_ = raw.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, 1<<20) })
+		}
 	}
 	c.cmd.Stderr = &c.stderr
 	c.cmd.WaitDelay = 5 * time.Second
@@ -130,14 +133,6 @@ func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
 		return nil, fmt.Errorf("start ssh: %w; install the ssh client, or name it with --ssh", err)
 	}
 	return c, nil
-}
-
-// widen enlarges the buffer of a pipe, so that its two ends need not take turns. A failure only costs
-// speed.
-func widen(pipe syscall.Conn) {
-	if raw, err := pipe.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, 1<<20) })
-	}
 }
 
 // quote makes a string one word for the login shell of the other host. tcsh interprets "!" also between single
@@ -190,8 +185,7 @@ func (e *SSHExitError) Unwrap() error { return e.Err }
 // do about it. Call it after Push has returned.
 func (c *SSHConn) Explain(err error) error {
 	_ = c.Close()
-	var none *NoTargetError
-	if !errors.As(err, &none) {
+	if !errors.As(err, new(*NoTargetError)) {
 		return err
 	}
 	code := c.cmd.ProcessState.ExitCode()
@@ -199,7 +193,7 @@ func (c *SSHConn) Explain(err error) error {
 }
 
 func (c *SSHConn) explainExit(code int, err error) error {
-	said := strings.TrimSpace(strings.ReplaceAll(c.stderr.String(), "\r\n", "\n")) // ssh ends its lines so
+	said := strings.TrimSpace(strings.ReplaceAll(printable(string(c.stderr.b)), "\r\n", "\n")) // ssh ends its lines so
 	switch {
 	case code == 127 || code == 126:
 		return fmt.Errorf("there is no program %q on %s (%s): add --bring-program; or copy this gatesync there "+
@@ -222,12 +216,6 @@ type tailBuffer struct {
 
 func (t *tailBuffer) Write(b []byte) (int, error) {
 	t.b = append(t.b, b...)
-	if over := len(t.b) - 4096; over > 0 {
-		t.b = t.b[over:]
-	}
+	t.b = t.b[max(0, len(t.b)-4096):]
 	return len(b), nil
-}
-
-func (t *tailBuffer) String() string {
-	return printable(string(t.b))
 }

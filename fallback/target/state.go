@@ -34,18 +34,16 @@ type deletion struct {
 // deleteWindow is the window of the deletion guard.
 const deleteWindow = time.Minute
 
-func readState(file string) (s treeState, err error) {
+// readJSON leaves v as it is if there is no file. An error ends with the advice.
+func readJSON[T treeState | map[string]pusherMark](file string, v *T, advice string) error {
 	b, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return s, nil
-	}
 	if err == nil {
-		err = json.Unmarshal(b, &s)
+		err = json.Unmarshal(b, v)
 	}
-	if err != nil {
-		return s, fmt.Errorf("read %s: %w; remove the file, which only says who pushed last", file, err)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read %s: %w; %s", file, err, advice)
 	}
-	return s, nil
+	return nil
 }
 
 // write replaces the file and flushes it, because the target must not forget a

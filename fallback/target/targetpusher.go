@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -47,8 +46,6 @@ func newTargetPusher(ctx context.Context, u *Upkeep, t cluster.Target) *targetPu
 	k.current = UpkeepState{Name: t.Name, Epoch: t.Epoch, State: StateWaiting, Since: time.Now()}
 	return k
 }
-
-func (k *targetPusher) hasSettings(t cluster.Target) bool { return reflect.DeepEqual(k.target, t) }
 
 func (k *targetPusher) state() UpkeepState {
 	k.mu.Lock()
@@ -144,13 +141,12 @@ func (k *targetPusher) succeeded(rev manifest.Revision) {
 
 // failed notes the error, and returns how long to wait.
 func (k *targetPusher) failed(err error) time.Duration {
-	var part *partialPushError
 	var no *RefusedError
 	state, failing := StateUnreachable, true
 	switch {
 	case errors.Is(err, errForbidden):
 		state = StateForbidden
-	case errors.As(err, &part):
+	case errors.As(err, new(*partialPushError)):
 		state, failing = StatePartly, false
 	case errors.As(err, &no):
 		// The target knows a newer epoch than the log. Another pusher gets a new epoch,

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -96,7 +97,8 @@ func NewUpkeep(cfg UpkeepConfig) *Upkeep {
 	if cfg.Dial == nil {
 		cfg.Dial = transport.DialTarget
 	}
-	return &Upkeep{cfg: cfg, slots: newSlots(), pushers: map[string]*targetPusher{}}
+	slots := &pushSlots{good: make(chan struct{}, slotsPerKind), bad: make(chan struct{}, slotsPerKind), all: make(chan struct{}, maxSlots)}
+	return &Upkeep{cfg: cfg, slots: slots, pushers: map[string]*targetPusher{}}
 }
 
 // Run keeps the targets current until ctx ends, and waits for its goroutines.
@@ -133,7 +135,7 @@ func (u *Upkeep) look(ctx context.Context, running *sync.WaitGroup) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for name, k := range u.pushers {
-		if t, ok := mine[name]; !ok || !k.hasSettings(t) {
+		if t, ok := mine[name]; !ok || !reflect.DeepEqual(k.target, t) {
 			k.cancel() // the next pusher starts when this one has ended
 			if !ok && k.ended.Load() {
 				delete(u.pushers, name)
@@ -225,10 +227,6 @@ const (
 	shortPush    = 5 * time.Second
 	maxSlots     = 48
 )
-
-func newSlots() *pushSlots {
-	return &pushSlots{good: make(chan struct{}, slotsPerKind), bad: make(chan struct{}, slotsPerKind), all: make(chan struct{}, maxSlots)}
-}
 
 // take waits for a slot. done gives it back.
 func (s *pushSlots) take(ctx context.Context, bad bool) (done func(), err error) {

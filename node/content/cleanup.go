@@ -147,14 +147,14 @@ func trimBelow(commits []manifest.Commit, newest manifest.Revision, keep config.
 	return below
 }
 
-// collect removes content that is not in live. It works only on a node that knows what is
+// collect removes content that nothing refers to. It works only on a node that knows what is
 // committed and has all trees open.
 func (j *Cleanup) collect(ctx context.Context) error {
 	if !j.Log.CaughtUp() || !j.Trees.Complete() {
 		return nil
 	}
-	live, err := j.live()
-	if err != nil {
+	live := map[manifest.Digest]struct{}{}
+	if err := j.eachUsedBlob(func(ref manifest.BlobRef, _ referrer) { live[ref.Digest] = struct{}{} }); err != nil {
 		return err
 	}
 	done, err := j.Blobs.Collect(ctx, func(d manifest.Digest) bool {
@@ -166,13 +166,6 @@ func (j *Cleanup) collect(ctx context.Context) error {
 	}
 	j.Logger.Info("collected content", "result", fmt.Sprintf("%+v", done))
 	return nil
-}
-
-// live returns the digests of all content that something refers to.
-func (j *Cleanup) live() (map[manifest.Digest]struct{}, error) {
-	live := map[manifest.Digest]struct{}{}
-	err := j.eachUsedBlob(func(ref manifest.BlobRef, _ referrer) { live[ref.Digest] = struct{}{} })
-	return live, err
 }
 
 // eachUsedBlob calls fn for each blob that is in use, with the entry that refers to it. That covers

@@ -1,6 +1,7 @@
 package content
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,8 +91,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	defer stop()
 	again := time.NewTicker(fullCheckInterval)
 	defer again.Stop()
-	all := true
-	for {
+	for all := true; ; {
 		k.complete(ctx, all)
 		all = false
 		pulse.Idle(ctx)
@@ -157,11 +157,11 @@ func (k *Keeper) lacks(upTo manifest.Revision, all bool) (missing []manifest.Blo
 	whole = upTo
 	seen := map[manifest.Digest]bool{}
 	note := func(ref manifest.BlobRef, at referrer) {
-		if seen[ref.Digest] {
-			whole = min(whole, max(at.revision, 1)-1)
-		} else if !k.Blobs.Has(ref.Digest) {
+		if !seen[ref.Digest] && !k.Blobs.Has(ref.Digest) {
 			seen[ref.Digest] = true
 			missing = append(missing, ref)
+		}
+		if seen[ref.Digest] {
 			whole = min(whole, max(at.revision, 1)-1)
 		}
 	}
@@ -235,9 +235,7 @@ func (k *Keeper) bring(ctx context.Context, refs []manifest.BlobRef) (got int, f
 				full[d] = true
 			}
 		})
-		if err == nil {
-			err = ferr
-		}
+		err = cmp.Or(err, ferr)
 	}
 	if got > 0 {
 		k.Logger.Info("fetched content that was missing here", "blobs", got)

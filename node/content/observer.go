@@ -61,12 +61,7 @@ func (c *Carrier) fetchFrom(ctx context.Context, blobs []manifest.BlobRef, bases
 		}
 		coming = coming && (err == nil || errors.As(err, new(*fallback.MissingError)))
 	})
-	for _, ref := range blobs {
-		if !got[ref.Digest] {
-			left = append(left, ref)
-		}
-	}
-	return left, coming
+	return slices.DeleteFunc(slices.Clone(blobs), func(ref manifest.BlobRef) bool { return got[ref.Digest] }), coming
 }
 
 // beyond lists the nodes that an observer asks when its parent cannot help: the nodes above

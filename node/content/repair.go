@@ -45,20 +45,18 @@ type Repair struct {
 }
 
 func (m *Repair) Run(ctx context.Context) error {
-	timer := time.NewTimer(0)
-	<-timer.C
-	defer timer.Stop()
+	var again <-chan time.Time
 	for {
 		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-m.Blobs.Hurt():
-		case <-timer.C:
+		case <-again:
 		}
 		if err := m.Blobs.Repair(); err != nil {
 			m.Logger.Warn("the damaged blob store cannot be repaired yet", "err", err)
-			timer.Reset(m.Again)
+			again = time.After(m.Again)
 		}
 		if m.Current(ctx) != nil {
 			return nil
@@ -72,7 +70,7 @@ func (m *Repair) Run(ctx context.Context) error {
 			m.Logger.Warn("cannot look for lost content now", "err", err)
 		}
 		if err != nil || left {
-			timer.Reset(m.Again)
+			again = time.After(m.Again)
 		}
 	}
 }

@@ -80,15 +80,11 @@ func (t *Tree) accountOf(c access.Class, st vfs.Stat, was manifest.Entry, policy
 	want, known := t.accounts.names.ID(c, name)
 	usual := t.isUsual(c, id)
 	// While a directory service is down, neither the name nor the id is known.
-	unknown := !known && (usual || name.Required() && !t.hasName(c, id))
+	unknown := !known && (usual || name.Required() && t.accounts.names.Account(c, id, true).Name() == "")
 	if existed && (known && want == id || unknown || t.accounts.substitutes.has(c, name, id)) {
 		return name
 	}
 	return t.accounts.names.Account(c, id, usual)
-}
-
-func (t *Tree) hasName(c access.Class, id uint32) bool {
-	return t.accounts.names.Account(c, id, true).Name() != ""
 }
 
 // withAttributes returns the entry that a look has found, with its accounts, its mask and its touches. A new

@@ -104,13 +104,8 @@ func (d *decoder) upTo(most uint64) uint64 {
 }
 
 func (d *decoder) int() int64 {
-	v, n := binary.Varint(d.b)
-	if n <= 0 {
-		d.fail()
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
+	v := d.uint()
+	return int64(v>>1) ^ -int64(v&1) // as binary.Varint does
 }
 
 func (d *decoder) bytes(n uint64) []byte {

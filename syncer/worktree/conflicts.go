@@ -53,12 +53,10 @@ func (t *Tree) inHistory(p manifest.Path, lost manifest.Entry) bool {
 // Conflicts lists the saved conflicts, oldest first.
 func (t *Tree) Conflicts() ([]Conflict, error) {
 	var out []Conflict
-	err := t.records.db.View(func(tx *sealed.Tx) error {
-		return tx.Bucket(bucketConflicts).ForEach(func(k, v []byte) error {
-			c, err := decodeConflict(string(k), v)
-			out = append(out, c)
-			return err
-		})
+	err := t.records.each(bucketConflicts, func(k, v []byte) error {
+		c, err := decodeConflict(string(k), v)
+		out = append(out, c)
+		return err
 	})
 	sort.Slice(out, func(i, j int) bool { return out[i].Time < out[j].Time })
 	return out, err
@@ -136,14 +134,11 @@ func (t *Tree) RestoreConflict(ctx context.Context, id string) error {
 	if t.cfg.Edits != manifest.EditsOffered {
 		return fmt.Errorf("%q: this node's tree takes no edits (write: never), and a restored file is an edit: `gatesync conflicts show %s` prints it, write it on a node that takes edits", c.Path, id)
 	}
-	g, done, err := t.root.Borrow()
+	g, done, err := t.root.borrowVerified()
 	if err != nil {
 		return err
 	}
 	defer done()
-	if err := t.root.Verify(g); err != nil {
-		return err
-	}
 	obs, err := t.settledLook(ctx, g.FS, c.Path)
 	if err != nil {
 		return err
@@ -264,14 +259,18 @@ func (t *Tree) Live(fn func(p manifest.Path, e manifest.Entry, why string)) erro
 // Capture reads a file of the tree into the blob store, because the tree may
 // still have content that the store has lost.
 func (t *Tree) Capture(ctx context.Context, p manifest.Path) error {
-	g, done, err := t.root.Borrow()
-	if err != nil {
-		return err
-	}
-	defer done()
-	obs, _ := t.Look(ctx, g.FS, loop.LookAt{Path: p}, true, t.cfg.Blobs)
-	if obs.Result != loop.Seen {
+	obs, err := t.lookAndStore(ctx, p)
+	if err == nil && obs.Result != loop.Seen {
 		return fmt.Errorf("%q: %s", p, obs.Why)
 	}
-	return nil
+	return err
+}
+
+// lookAndStore looks at a path, and reads a file there into the blob store.
+func (t *Tree) lookAndStore(ctx context.Context, p manifest.Path) (obs loop.Observation, err error) {
+	err = t.root.use(func(root vfs.FS) error {
+		obs, _ = t.Look(ctx, root, loop.LookAt{Path: p}, true, t.cfg.Blobs)
+		return nil
+	})
+	return obs, err
 }

@@ -136,14 +136,11 @@ var ErrOvertaken = errors.New("the path has changed meanwhile")
 // whether the edit may take the place of the entry that is at the path now. The content must be in
 // the blob store.
 func (t *Tree) Carry(ctx context.Context, p manifest.Path, edit manifest.Entry, replaces func(manifest.Entry) bool) error {
-	g, done, err := t.root.Borrow()
+	g, done, err := t.root.borrowVerified()
 	if err != nil {
 		return err
 	}
 	defer done()
-	if err := t.root.Verify(g); err != nil {
-		return err
-	}
 	obs, _ := t.Look(ctx, g.FS, loop.LookAt{Path: p}, true, t.cfg.Blobs)
 	switch {
 	case obs.Result != loop.Seen && obs.Result != loop.Gone:

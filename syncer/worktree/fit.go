@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // UnfitError says why a tree cannot take an entry.
@@ -69,12 +70,8 @@ func (t *Tree) Ignores(p manifest.Path, isDir bool) bool { return t.cfg.Ignore.M
 
 // HasDir reports whether the disk is known to have a directory at p. It may be called from any goroutine.
 func (t *Tree) HasDir(p manifest.Path) bool {
-	g, done, err := t.root.Borrow()
-	if err != nil {
-		return false
-	}
-	defer done()
-	st, err := g.FS.Lstat(p)
+	var st vfs.Stat
+	err := t.root.use(func(root vfs.FS) (err error) { st, err = root.Lstat(p); return err })
 	return err == nil && st.Kind == manifest.Dir
 }
 

@@ -103,10 +103,7 @@ func (l *lister) visitNext(st vfs.Stat) error {
 // unlisted returns why nothing is known about p: the error of a directory above it that
 // cannot be listed.
 func (l *lister) unlisted(p manifest.Path) error {
-	if len(l.closed) == 0 {
-		return nil
-	}
-	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
+	for dir := p.Dir(); dir != "" && len(l.closed) > 0; dir = dir.Dir() {
 		if err := l.closed[dir]; err != nil {
 			return err
 		}

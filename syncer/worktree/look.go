@@ -22,12 +22,6 @@ import (
 // again.
 const racyWindow = 20 * time.Millisecond
 
-// writerGrace lists the pauses after which a refused lease is requested again.
-// The kernel reports that a file was closed a moment before it grants leases.
-func writerGrace() []time.Duration {
-	return []time.Duration{100 * time.Microsecond, 300 * time.Microsecond, time.Millisecond}
-}
-
 // Look finds out what exists at a path, and puts content that it has to read into
 // a store. later is true for a large file if big is false: the caller hands it to
 // the looker of large files.
@@ -76,7 +70,7 @@ func (t *Tree) lookAt(ctx context.Context, root vfs.FS, at loop.LookAt, big bool
 		obs = t.lookLink(root, obs, at.Was.Entry)
 	case manifest.File:
 		if st.Size > manifest.MaxSize {
-			return tooLarge(obs, st), false
+			return loop.Observation{Path: obs.Path, Result: loop.Unfit, Why: manifest.TooLarge(st.Size), Ignored: obs.Ignored}, false
 		}
 		if t.sameVersion(st, at.Was) {
 			obs.Entry = at.Was.Entry
@@ -171,10 +165,6 @@ func unreadable(obs loop.Observation, err error) loop.Observation {
 	return loop.Observation{Path: obs.Path, Result: loop.Unreadable, Why: err.Error()}
 }
 
-func tooLarge(obs loop.Observation, st vfs.Stat) loop.Observation {
-	return loop.Observation{Path: obs.Path, Result: loop.Unfit, Why: manifest.TooLarge(st.Size), Ignored: obs.Ignored}
-}
-
 func busy(obs loop.Observation, why string) loop.Observation {
 	return loop.Observation{Path: obs.Path, Result: loop.Busy, Why: why}
 }
@@ -231,8 +221,7 @@ func (t *Tree) lookFile(ctx context.Context, root vfs.FS, open newFile, obs loop
 	case errors.Is(err, errOvertaken):
 		return busy(obs, err.Error())
 	case errors.Is(err, errNotQuiet):
-		restless := (*notQuietError)(nil)
-		errors.As(err, &restless)
+		restless, _ := errors.AsType[*notQuietError](err)
 		obs = busy(obs, err.Error())
 		obs.Rest = restless.left
 		return obs
@@ -318,24 +307,16 @@ func (t *Tree) capture(ctx context.Context, f vfs.File, p manifest.Path, into Pu
 		}
 	}
 	r := newWatchedReader(ctx, f, st)
-	if leased {
-		r.lease = lease
-	}
+	r.lease = lease
 	ref, err = into.Put(r)
-	if r.err != nil {
-		return ref, st, r.err // an error of the file, not of the store
-	}
-	if err != nil {
+	if err = cmp.Or(r.err, err); err != nil { // an error of the file comes before one of the store
 		return ref, st, err
 	}
 	after, err := f.Stat()
 	if err != nil {
 		return ref, st, err
 	}
-	if stampOf(after) != stampOf(st) || after.Mode != st.Mode || ref.Size != st.Size {
-		return ref, st, errOvertaken
-	}
-	if leased && !lease.Release() {
+	if stampOf(after) != stampOf(st) || after.Mode != st.Mode || ref.Size != st.Size || leased && !lease.Release() {
 		return ref, st, errOvertaken
 	}
 	return ref, st, nil
@@ -345,7 +326,7 @@ func (t *Tree) capture(ctx context.Context, f vfs.File, p manifest.Path, into Pu
 // that a file was closed before it grants leases.
 func (t *Tree) lease(ctx context.Context, f vfs.File) (vfs.Lease, error) {
 	l, err := f.Lease()
-	for _, d := range writerGrace() {
+	for _, d := range []time.Duration{100 * time.Microsecond, 300 * time.Microsecond, time.Millisecond} {
 		if !errors.Is(err, vfs.ErrWriter) {
 			break
 		}

@@ -113,12 +113,7 @@ func (t *Tree) prepare(ctx context.Context, steps []loop.Step, reached manifest.
 			a.jobs[i].end(loop.StepFailed, err)
 		}
 	}
-	g, done, err := t.root.Borrow()
-	if err == nil {
-		if err = t.root.Verify(g); err != nil {
-			done()
-		}
-	}
+	g, done, err := t.root.borrowVerified()
 	if err != nil {
 		for _, j := range a.jobs {
 			j.end(loop.StepFailed, err)

@@ -186,7 +186,10 @@ func TestPlacingNewDirectoriesCostsTheSameForAnyNumberOfFiles(t *testing.T) {
 		f.open()
 		for _, st := range f.steps[2:] {
 			was, _ := f.target.ancestors.Get(st.Path)
-			_, err := f.target.look(t.Context(), st.Path, was, f.blobs)
+			err := f.target.tree.root.use(func(root vfs.FS) error {
+				f.target.tree.Look(t.Context(), root, loop.LookAt{Path: st.Path, Was: was}, true, f.blobs)
+				return nil
+			})
 			if err != nil || f.blobs.Has(st.New.Entry.Digest) {
 				t.Fatalf("%s was written twice, or was read again: %v", st.Path, err)
 			}

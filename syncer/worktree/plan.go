@@ -27,12 +27,10 @@ type planEntry struct {
 
 func (r *records) planned() (map[string]planEntry, error) {
 	out := map[string]planEntry{}
-	err := r.db.View(func(tx *sealed.Tx) error {
-		return tx.Bucket(bucketPlan).ForEach(func(k, v []byte) error {
-			p, err := decodePlanned(string(k), v)
-			out[string(k)] = p
-			return err
-		})
+	err := r.each(bucketPlan, func(k, v []byte) error {
+		p, err := decodePlanned(string(k), v)
+		out[string(k)] = p
+		return err
 	})
 	return out, err
 }

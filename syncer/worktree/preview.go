@@ -111,11 +111,8 @@ func (r *previewRoot) MarkerIdentity() (vfs.DirIdentity, error) {
 
 // HasIgnored reports whether a directory has an ignored entry, so that no push can delete it.
 func (t *Target) HasIgnored(dir manifest.Path) bool {
-	g, done, err := t.tree.root.Borrow()
-	if err != nil {
-		return false
-	}
-	defer done()
-	entries, _ := g.FS.ReadDir(dir) // the survey has reported a directory that cannot be listed
+	var entries []vfs.Entry
+	// The survey has reported a directory that cannot be listed.
+	_ = t.tree.root.use(func(root vfs.FS) (err error) { entries, err = root.ReadDir(dir); return err })
 	return slices.ContainsFunc(entries, func(e vfs.Entry) bool { return t.tree.Ignores(dir.Join(e.Name), e.Stat.Kind == manifest.Dir) })
 }

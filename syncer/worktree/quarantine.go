@@ -45,8 +45,6 @@ type quarantine struct {
 	wake  wait.Signal
 }
 
-func newQuarantine() *quarantine { return &quarantine{wake: wait.NewSignal()} }
-
 func (q *quarantine) add(d displacedFile) {
 	q.mu.Lock()
 	q.items = append(q.items, d)
@@ -82,11 +80,9 @@ func (q *quarantine) due(now time.Time) (out []displacedFile, next time.Duration
 // RunQuarantine judges displaced files until ctx ends. The next Open finds the
 // rest.
 func (t *Tree) RunQuarantine(ctx context.Context) {
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
 	for {
 		due, next := t.quarantine.due(time.Now())
-		for i, d := range due {
+		for _, d := range due {
 			pulse.Busy(ctx, pulse.Long)
 			if err := t.judge(ctx, d); err != nil {
 				if ctx.Err() != nil {
@@ -101,15 +97,13 @@ func (t *Tree) RunQuarantine(ctx context.Context) {
 				}
 				t.quarantine.add(d)
 			}
-			due[i] = displacedFile{}
 		}
-		timer.Reset(next)
 		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return
 		case <-t.quarantine.wake:
-		case <-timer.C:
+		case <-time.After(next):
 		}
 	}
 }
@@ -127,30 +121,25 @@ func (t *Tree) judgeIn(ctx context.Context, root vfs.FS, d displacedFile) error 
 	} else if now, lerr := root.Lstat(d.path); err == nil && lerr == nil && now.SameFile(st) {
 		ours = true // it got a second name, and is still in the tree
 	}
-	if ours {
-		if err := root.RemoveStaged(d.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if !ours {
+		lost, err := t.captureStaged(ctx, root, d)
+		if errors.Is(err, fs.ErrNotExist) {
+			t.persister.add(Job{donePlans: []string{d.plan}})
+			return nil
+		}
+		if err != nil {
 			return err
 		}
-		t.persister.add(Job{donePlans: []string{d.plan}})
-		return nil
-	}
-	lost, err := t.captureStaged(ctx, root, d)
-	if errors.Is(err, fs.ErrNotExist) {
-		t.persister.add(Job{donePlans: []string{d.plan}})
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if !lost.SameContent(d.expect) && !t.inHistory(d.path, lost) {
-		if err := t.cfg.Blobs.Flush(); err != nil {
-			return err
-		}
-		c := newConflict(d.path, lost, d.winner, "was edited while another node's change replaced it", t.cfg.Now())
-		t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a copy",
-			"path", d.path, "conflict", c.ID)
-		if err := t.records.db.Update(Job{conflicts: []Conflict{c}}.write); err != nil {
-			return fmt.Errorf("record a conflict: %w", err)
+		if !lost.SameContent(d.expect) && !t.inHistory(d.path, lost) {
+			if err := t.cfg.Blobs.Flush(); err != nil {
+				return err
+			}
+			c := newConflict(d.path, lost, d.winner, "was edited while another node's change replaced it", t.cfg.Now())
+			t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a copy",
+				"path", d.path, "conflict", c.ID)
+			if err := t.records.db.Update(Job{conflicts: []Conflict{c}}.write); err != nil {
+				return fmt.Errorf("record a conflict: %w", err)
+			}
 		}
 	}
 	if err := root.RemoveStaged(d.name); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -2,6 +2,7 @@ package worktree
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -211,10 +212,12 @@ func noteKey(k []byte) manifest.Path {
 }
 
 func keyOfNote(p manifest.Path) []byte {
-	if p == "" {
-		return []byte("/")
-	}
-	return []byte(p)
+	return []byte(cmp.Or(p, "/"))
+}
+
+// each calls fn for the values of a bucket, in a transaction of its own.
+func (r *records) each(bucket string, fn func(k, v []byte) error) error {
+	return r.db.View(func(tx *sealed.Tx) error { return tx.Bucket(bucket).ForEach(fn) })
 }
 
 // setMeta puts values into bucketMeta. A nil value deletes its key.
@@ -307,12 +310,14 @@ type Job struct {
 }
 
 func (j Job) write(tx *sealed.Tx) error {
-	void, err := j.void(tx)
-	if err != nil {
-		return err
-	}
-	if void {
-		j.Updates, j.Followed, j.firstCompared, j.Looked, j.Joined = nil, 0, nil, false, false
+	if j.Marker != "" {
+		now, err := tx.Bucket(bucketMeta).Get([]byte(metaMarker))
+		if err != nil {
+			return err
+		}
+		if now != nil && string(now) != j.Marker { // the records belong to another root by now
+			j.Updates, j.Followed, j.firstCompared, j.Looked, j.Joined = nil, 0, nil, false, false
+		}
 	}
 	for _, write := range []func() error{
 		func() error { return j.writeLostEdits(tx) },
@@ -330,24 +335,17 @@ func (j Job) write(tx *sealed.Tx) error {
 	return nil
 }
 
-// void reports whether the records belong to another root by now.
-func (j Job) void(tx *sealed.Tx) (bool, error) {
-	if j.Marker == "" {
-		return false, nil
+// writeRecord deletes the key if v is nil.
+func writeRecord[T loop.Ancestor | loop.Note](b *sealed.Bucket, key []byte, v *T, encode func(T) []byte) error {
+	if v == nil {
+		return b.Delete(key)
 	}
-	now, err := tx.Bucket(bucketMeta).Get([]byte(metaMarker))
-	return now != nil && string(now) != j.Marker, err
+	return b.Put(key, encode(*v))
 }
 
 func writeAncestors(b *sealed.Bucket, updates []loop.Update) error {
 	for _, u := range updates {
-		var err error
-		if u.Ancestor == nil {
-			err = b.Delete([]byte(u.Path))
-		} else {
-			err = b.Put([]byte(u.Path), encodeAncestor(*u.Ancestor))
-		}
-		if err != nil {
+		if err := writeRecord(b, []byte(u.Path), u.Ancestor, encodeAncestor); err != nil {
 			return err
 		}
 	}
@@ -356,13 +354,7 @@ func writeAncestors(b *sealed.Bucket, updates []loop.Update) error {
 
 func writeNotes(b *sealed.Bucket, notes []loop.Remember) error {
 	for _, n := range notes {
-		var err error
-		if n.Note == nil {
-			err = b.Delete(keyOfNote(n.Path))
-		} else {
-			err = b.Put(keyOfNote(n.Path), encodeNote(*n.Note))
-		}
-		if err != nil {
+		if err := writeRecord(b, keyOfNote(n.Path), n.Note, encodeNote); err != nil {
 			return err
 		}
 	}

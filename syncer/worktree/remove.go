@@ -121,17 +121,16 @@ func (a *applier) takeOut(j *stepJob) (gone bool, err error) {
 	if unsure && err == nil && differs != "" && a.stagedAs(j, st) {
 		differs = "" // a network file system may report other times after a rename
 	}
-	expected := differs == ""
-	switch {
-	case expected && !unsure:
-		j.leftTree, j.outdated = true, j.name
-		return true, nil
-	case expected:
-		j.leftTree = true
-		a.quarantine(j, j.name)
-		return true, nil
+	if differs != "" {
+		return false, a.putBack(j, differs)
 	}
-	return false, a.putBack(j, differs)
+	j.leftTree = true
+	if unsure {
+		a.quarantine(j, j.name)
+	} else {
+		j.outdated = j.name
+	}
+	return true, nil
 }
 
 // writtenAgain reports whether a file with the expected content was written after the loop has decided to remove it.

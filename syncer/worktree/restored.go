@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -92,16 +91,14 @@ func (r *records) recentFiles() (files []recentFile, err error) {
 		slices.SortFunc(files, func(a, b recentFile) int { return cmp.Compare(b.Revision, a.Revision) })
 		files = files[:min(len(files), maxRecentFiles)]
 	}
-	err = r.db.View(func(tx *sealed.Tx) error {
-		return tx.Bucket(bucketAncestor).ForEach(func(k, v []byte) error {
-			a, err := decodeAncestor(v)
-			if err == nil && a.Entry.Kind == manifest.File && a.Stamp.CTime != 0 {
-				if files = append(files, recentFile{manifest.Path(k), a}); len(files) > 16*maxRecentFiles {
-					trim()
-				}
+	err = r.each(bucketAncestor, func(k, v []byte) error {
+		a, err := decodeAncestor(v)
+		if err == nil && a.Entry.Kind == manifest.File && a.Stamp.CTime != 0 {
+			if files = append(files, recentFile{manifest.Path(k), a}); len(files) > 16*maxRecentFiles {
+				trim()
 			}
-			return err
-		})
+		}
+		return err
 	})
 	trim()
 	return files, err

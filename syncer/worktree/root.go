@@ -101,6 +101,16 @@ func (k *rootKeeper) Borrow() (g *OpenedRoot, done func(), err error) {
 	return k.lendLocked(k.current)
 }
 
+// borrowVerified is Borrow and Verify.
+func (k *rootKeeper) borrowVerified() (g *OpenedRoot, done func(), err error) {
+	if g, done, err = k.Borrow(); err == nil {
+		if err = k.Verify(g); err != nil {
+			done()
+		}
+	}
+	return g, done, err
+}
+
 // use borrows the root while fn runs.
 func (k *rootKeeper) use(fn func(vfs.FS) error) error {
 	g, done, err := k.Borrow()

@@ -105,14 +105,12 @@ func (t *Tree) RepairAccess() error {
 // replaceSubstitute repairs the files that have a substitute. It forgets the substitute if it finds none.
 func (t *Tree) replaceSubstitute(root vfs.FS, s substitute) error {
 	agreed := manifest.New()
-	failed := t.records.db.View(func(tx *sealed.Tx) error {
-		return tx.Bucket(bucketAncestor).ForEach(func(key, value []byte) error {
-			a, err := decodeAncestor(value)
-			if err == nil && s.Class.Of(a.Entry) == s.Name {
-				agreed.Set(manifest.Path(key), a.Node())
-			}
-			return err
-		})
+	failed := t.records.each(bucketAncestor, func(key, value []byte) error {
+		a, err := decodeAncestor(value)
+		if err == nil && s.Class.Of(a.Entry) == s.Name {
+			agreed.Set(manifest.Path(key), a.Node())
+		}
+		return err
 	})
 	used := false
 	agreed.All(func(p manifest.Path, n manifest.Node) bool {

@@ -28,14 +28,11 @@ func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
 	if t.missing {
 		return nil
 	}
-	g, done, err := t.tree.root.Borrow()
+	g, done, err := t.tree.root.borrowVerified()
 	if err != nil {
 		return err
 	}
 	defer done()
-	if err := t.tree.root.Verify(g); err != nil {
-		return err
-	}
 	l := lister{ctx: ctx, root: g.FS, ignore: t.tree.cfg.Ignore}
 	var waiting []Surveyed // the first busy path and all after it
 	report := func(v Surveyed) error {

@@ -258,8 +258,8 @@ func (a *applier) replace(j *stepJob, st vfs.Stat) error {
 			return err
 		}
 		h.closeIfUnleased()
-	} else if err := a.expectLink(j, st); err != nil {
-		return err
+	} else if target, err := a.fs.Readlink(j.step.Path); err != nil || !a.t.sameLink(a.fs, j.step.Path, target, j.step.Expect.Entry) {
+		return cmp.Or(err, vfs.ErrChanged)
 	}
 	out, err := "", a.owning(j).Inherit(j.name, j.step.Path)
 	if err == nil {
@@ -333,7 +333,11 @@ func (a *applier) judgeDisplaced(j *stepJob, h *openedFile, out string) error {
 	}
 	if st.Kind == manifest.Dir {
 		h.release()
-		return a.swapBack(j)
+		if err := a.fs.Exchange(j.name, j.step.Path); err != nil { // undoes the exchange
+			return fmt.Errorf("a directory was displaced and cannot be put back now: %w", err)
+		}
+		j.surprise("a directory exists there")
+		return nil
 	}
 	j.treeChanged, j.leftTree = true, true
 	a.placed(j)
@@ -348,27 +352,6 @@ func (a *applier) judgeDisplaced(j *stepJob, h *openedFile, out string) error {
 	// This is a local edit that no look has seen, or a program may still write to
 	// the old inode. The file is judged when it has come to rest.
 	a.quarantine(j, out)
-	return nil
-}
-
-// swapBack undoes an exchange that took a directory out of the tree.
-func (a *applier) swapBack(j *stepJob) error {
-	if err := a.fs.Exchange(j.name, j.step.Path); err != nil {
-		return fmt.Errorf("a directory was displaced and cannot be put back now: %w", err)
-	}
-	j.surprise("a directory exists there")
-	return nil
-}
-
-// expectLink checks that the expected symlink exists at the path.
-func (a *applier) expectLink(j *stepJob, st vfs.Stat) error {
-	target, err := a.fs.Readlink(j.step.Path)
-	if err != nil {
-		return err
-	}
-	if !a.t.sameLink(a.fs, j.step.Path, target, j.step.Expect.Entry) {
-		return vfs.ErrChanged
-	}
 	return nil
 }
 

@@ -87,11 +87,8 @@ func (k *rootKeeper) tendTarget() {
 	k.markerChecks = 0 // the lock keeps other pushes out
 	k.mu.Unlock()
 	k.Tend(func(vfs.FS) bool { return true })
-	if g, done, err := k.Borrow(); err == nil {
-		defer done()
-		if k.savedPlace().Labeled {
-			_ = vfs.LabelerOf(g.FS).RemoveMarker() // the next opening tries again
-		}
+	if k.savedPlace().Labeled {
+		_ = k.use(func(root vfs.FS) error { return vfs.LabelerOf(root).RemoveMarker() }) // the next opening tries again
 	}
 }
 
@@ -106,13 +103,8 @@ func (t *Target) Close() error {
 }
 
 // ReadPushed returns the root's vfs.PushedList, or nil if that cannot be read.
-func (t *Target) ReadPushed() []byte {
-	g, done, err := t.tree.root.Borrow()
-	if err != nil {
-		return nil
-	}
-	defer done()
-	list, _ := vfs.PushedListOf(g.FS).ReadPushed()
+func (t *Target) ReadPushed() (list []byte) {
+	_ = t.tree.root.use(func(root vfs.FS) (err error) { list, err = vfs.PushedListOf(root).ReadPushed(); return err })
 	return list
 }
 
@@ -124,31 +116,17 @@ func (t *Target) WritePushed(list func() []byte) error {
 // Known returns how many entries the tree had after the last push.
 func (t *Target) Known() int { return t.ancestors.Len() }
 
-func (t *Target) look(ctx context.Context, p manifest.Path, was loop.Ancestor, into PutContent) (loop.Observation, error) {
-	g, done, err := t.tree.root.Borrow()
-	if err != nil {
-		return loop.Observation{}, err
-	}
-	defer done()
-	obs, _ := t.tree.Look(ctx, g.FS, loop.LookAt{Path: p, Was: was}, true, into)
-	return obs, nil
-}
-
 // Keep reads the file at a path into the blob store, because a step is going to
 // displace it. The next Apply makes the content durable.
 func (t *Target) Keep(ctx context.Context, p manifest.Path) (loop.Observation, error) {
-	return t.look(ctx, p, loop.Ancestor{}, t.tree.cfg.Blobs)
+	return t.tree.lookAndStore(ctx, p)
 }
 
 // Open opens the file at a path as the old version for a delta. The reader
 // compares the digest of the result. Several goroutines may open files at the same time.
-func (t *Target) Open(p manifest.Path) (OldVersion, error) {
-	g, done, err := t.tree.root.Borrow()
-	if err != nil {
-		return nil, err
-	}
-	defer done()
-	return g.FS.Open(p)
+func (t *Target) Open(p manifest.Path) (old OldVersion, err error) {
+	err = t.tree.root.use(func(root vfs.FS) (err error) { old, err = root.Open(p); return err })
+	return old, err
 }
 
 // OldVersion is a file of the tree, open for reading.

@@ -19,6 +19,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // Blobs is the node's own blob store, as a Tree uses it. *blob.Store implements
@@ -101,9 +102,7 @@ type Config struct {
 const DefaultModeMask = 0o775
 
 func (c *Config) SetDefaults() {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -190,7 +189,7 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	cfg.SetDefaults()
 	t := &Tree{
 		cfg: cfg, hooks: hooks, logger: cfg.Logger.With("tree", cfg.Tree),
-		quarantine: newQuarantine(), rests: newQuietTracker(), runPrefix: fmt.Sprintf("%x", cfg.Now().UnixNano()),
+		quarantine: &quarantine{wake: wait.NewSignal()}, rests: newQuietTracker(), runPrefix: fmt.Sprintf("%x", cfg.Now().UnixNano()),
 	}
 	recordsPath, err := filepath.Abs(cfg.Records)
 	if err != nil {

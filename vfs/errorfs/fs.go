@@ -19,10 +19,8 @@ func Wrap(below vfs.FS, i Injector) *FS { return &FS{below, i} }
 
 // do runs an operation, unless the injector fails it.
 func do(i Injector, op, path string, run func() error) error {
-	if err := i.Op(op, path); err != nil {
-		return err
-	}
-	return run()
+	_, err := ask(i, op, path, func() (struct{}, error) { return struct{}{}, run() })
+	return err
 }
 
 // ask is do for an operation with a result.

@@ -1,9 +1,6 @@
 package rules
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -22,13 +19,6 @@ func AccessPolicy(cluster Set) access.Policy {
 // archives returns the patterns of the files that the gateway of a preset deploys again after a touch.
 func archives(preset string) []string {
 	return map[string][]string{"tomcat": {"*.war"}, "wso2": {"*.car", "*.war", "*.aar"}}[preset]
-}
-
-func checkAccess(value string) error {
-	if !slices.Contains([]access.Class{access.ModeOnly, access.Group, access.Owner}, access.Class(value)) {
-		return fmt.Errorf("%q is unknown: write mode, group or owner", value)
-	}
-	return nil
 }
 
 // isList reports whether a key has a list of patterns.

@@ -150,7 +150,9 @@ func parse(key, value string) (string, error) {
 	case isList(key):
 		_, err = manifest.NewIgnore("", []string{value})
 	case key == Access:
-		err = checkAccess(value)
+		if !slices.Contains([]access.Class{access.ModeOnly, access.Group, access.Owner}, access.Class(value)) {
+			err = fmt.Errorf("%q is unknown: write mode, group or owner", value)
+		}
 	case key == Pairs:
 		if value != PairsWait {
 			err = fmt.Errorf("%q is unknown: write wait, or run `gatesync rules unset pairs`", value)
