@@ -79,6 +79,7 @@ func TestSharedHooksKeepTheOrderBehindTheAuthor(t *testing.T) {
 	write(t, a.certDir(), "one", "BAD")
 	b.finds("change-taken-back", "")
 	a.loads("good")
+	expectAnswer(t, a.ask("wait"), 1, "was taken back")
 	a.waits()
 
 	write(t, a.gatewayDir(), "slow", "")

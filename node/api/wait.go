@@ -199,10 +199,14 @@ func (s *localService) waitMembers(
 			})
 		})
 	}
-	if len(req.GetOnly()) == 0 || req.GetOnlyNew() {
-		if rollout = waitRollouts(ctx, s.cfg.Log, req.GetTree(), rev); isObstacle(rollout) {
-			cancel(rollout)
-		}
+	switch {
+	case req.GetOnlyNew():
+		rollout = s.waitOwnRollouts(ctx, req.GetBegunNs())
+	case len(req.GetOnly()) == 0:
+		rollout = waitRollouts(ctx, s.cfg.Log, req.GetTree(), rev)
+	}
+	if isObstacle(rollout) {
+		cancel(rollout)
 	}
 	waiting.Wait()
 	return answers, rollout

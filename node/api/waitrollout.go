@@ -36,6 +36,23 @@ func waitRollouts(ctx context.Context, log localLog, tree string, rev manifest.R
 	})
 }
 
+// waitOwnRollouts is waitRollouts for this node's commits since a time.
+func (s *localService) waitOwnRollouts(ctx context.Context, since int64) (err error) {
+	for _, name := range treeNames(s.cfg.Log, "") {
+		view, _ := s.cfg.Log.View(name)
+		if view.Rollout == nil {
+			continue
+		}
+		commits, _ := s.cfg.Log.Since(name, view.Rollout.Base)
+		for _, c := range commits {
+			if err == nil && c.ID.Node == string(s.cfg.Self) && c.Time >= since {
+				err = waitRollouts(ctx, s.cfg.Log, name, c.Revision)
+			}
+		}
+	}
+	return err
+}
+
 // waitRolloutSteps is waitRollouts with a timeout for each step, in addition to the time that the rules demand.
 func (s *localService) waitRolloutSteps(ctx context.Context, tree string, rev manifest.Revision, timeout time.Duration) error {
 	last := ""

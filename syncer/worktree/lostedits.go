@@ -52,7 +52,9 @@ func (t *Tree) SaveLostEdits(reported []lostedit.Edit) error {
 		}
 	}
 	for _, e := range reported {
-		values[metaLostEdit+string(e.Path)] = encodeLostEdit(e)
+		if newer := recorded[e.Path]; newer.Kind != lostedit.Conflict || newer.Time <= e.Time {
+			values[metaLostEdit+string(e.Path)] = encodeLostEdit(e)
+		}
 	}
 	if err != nil || len(values) == 0 {
 		return err

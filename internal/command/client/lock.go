@@ -105,6 +105,9 @@ func (c Client) Locked(ctx context.Context, command Command, o LockOptions) erro
 	if ran != nil {
 		return errors.Join(ran, lostError(after))
 	}
+	if after.GetRollout() != "" && len(after.GetFailed()) > 0 { // a slow rollout alone is no failure
+		return WaitError(after, lockSyncTimeout)
+	}
 	return cmp.Or(lostError(after), heldError(before, after))
 }
 

@@ -53,8 +53,9 @@ func (r *Revert) load(ctx context.Context) (err error) {
 	kept := uint64(0)
 	wanted := uint64(r.Span.Last-r.Span.First) + 1
 	req := &pb.LogRequest{From: uint64(r.Span.Last), Limit: uint32(min(wanted, math.MaxInt32)), Paths: true}
-	onlyFiles := true
+	onlyFiles, takeBack := true, false
 	err = r.daemon.Commits(ctx, req, func(c manifest.Commit) error {
+		takeBack = wanted == 1 && c.TakesBack != 0
 		if kept++; !slices.Contains(trees, c.Tree) {
 			trees = append(trees, c.Tree)
 		}
@@ -84,7 +85,28 @@ func (r *Revert) load(ctx context.Context) (err error) {
 		}
 	}
 	r.after, err = r.daemon.readReplicated(ctx, r.Tree, r.Span.Last, r.paths...)
-	return err
+	if err != nil || !takeBack {
+		return err
+	}
+	return r.skipRetried(ctx)
+}
+
+// skipRetried leaves out the files of a take-back that were tried again with it, because they were never gone.
+func (r *Revert) skipRetried(ctx context.Context) error {
+	const maxRetries = 100
+	req := &pb.LogRequest{Tree: r.Tree, From: uint64(r.Span.Last) + maxRetries, Limit: maxRetries, Paths: true}
+	return r.daemon.Commits(ctx, req, func(c manifest.Commit) error {
+		for _, ch := range c.Changes {
+			switch {
+			case c.Retry.Of != r.Span.Last:
+			case ch.Old.Entry.Absent() && ch.New.IsLeaf():
+				r.before.Delete(ch.Path)
+			case ch.Old.Entry.IsLeaf() && ch.New.IsLeaf():
+				r.before.Set(ch.Path, ch.Old)
+			}
+		}
+		return nil
+	})
 }
 
 // plan returns the changes that undo the revisions, and brings their content to this node.

@@ -1,6 +1,8 @@
 package lostedit
 
 import (
+	"slices"
+
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -17,11 +19,12 @@ type Change struct {
 // Trace returns the changes of some of a tree's commits, oldest first.
 func Trace(view manifest.View, commits []manifest.Commit, matters func(manifest.Commit) bool) (changes []Change) {
 	last := map[[2]string]int{}
+	verdicts := slices.DeleteFunc(slices.Clone(commits), func(c manifest.Commit) bool { return c.TakesBack == 0 && c.Retry.Of == 0 })
 	for i, c := range commits {
 		if !matters(c) {
 			continue
 		}
-		fates := fate.Of(view, c, commits[i+1:])
+		fates := fate.Of(view, c, verdicts)
 		for _, ch := range c.Changes {
 			key := [2]string{c.ID.Node, string(ch.Path)}
 			if earlier, found := last[key]; found {
@@ -67,7 +70,7 @@ func (c Command) editedAfter(all []Change, back manifest.Commit) bool {
 		case ch.Commit.ID.Node != c.Node, rev < back.TakesBack, ch.Fate.State == fate.TakenBack:
 		case rev < back.Revision:
 			busy[key] = true
-		case !busy[key]:
+		case !busy[key] && ch.Fate.State == fate.Stands:
 			return true
 		}
 	}
