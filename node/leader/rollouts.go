@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -110,6 +111,9 @@ func (c *RolloutControl) takeBack(ctx context.Context, v manifest.View, step Rol
 	step, back := step.Spare(v, was), v.WayBack(was, 0)
 	log, ok := c.Log.(interface{ Format() uint32 }) // the released RolloutControl accepts logs without it
 	if ok && step.failed != nil && v.Rollout.Rules.AuthorFirst && log.Format() >= logformat.Retries {
+		const lookBack = 50 // revisions
+		recent, _ := c.Log.Since(v.Tree, max(v.Rollout.Base, lookBack)-lookBack)
+		step.failed.Before = slices.DeleteFunc(recent, func(c manifest.Commit) bool { return c.Revision > v.Rollout.Base })
 		step.Action, step.verdict = machine.RolloutRevert, fate.Judge(c.withLog(*step.failed), commits, back)
 	}
 	if step.Action != machine.RolloutRevert {

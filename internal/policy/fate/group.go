@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -13,6 +14,8 @@ type group struct {
 	changes []uint32           // see Retry.Changes
 	commits []*manifest.Commit // oldest first
 	oldest  manifest.Revision  // of the present versions of its files; 0 if one is removed
+	earlier int                // counts the changes of its files just before the trial
+	written int64              // when its files were last written, or 0 if a copy has kept an old time
 	rested  manifest.Revision  // the last change of its files before the trial
 }
 
@@ -20,7 +23,7 @@ func (g *group) last() *manifest.Commit { return g.commits[len(g.commits)-1] }
 
 // groupsOf divides the changes that undo some commits. The oldest group comes first.
 // A new directory with files is in no group, because it returns with any of them.
-func groupsOf(back []manifest.Change, commits []manifest.Commit) (all []*group) {
+func groupsOf(back []manifest.Change, before, commits []manifest.Commit) (all []*group) {
 	tied, parents, byRoot := ties{}, map[manifest.Path]bool{}, map[manifest.Path]*group{}
 	for _, ch := range slices.Backward(back) {
 		if parents[ch.Path.Dir()] = true; !parents[ch.Path] || !ch.New.Absent() {
@@ -37,12 +40,23 @@ func groupsOf(back []manifest.Change, commits []manifest.Commit) (all []*group) 
 	}
 	for i, c := range commits {
 		for _, ch := range c.Changes {
-			switch g := byRoot[tied.root(ch.Path)]; {
+			g := byRoot[tied.root(ch.Path)]
+			if g != nil && time.Duration(c.Time-ch.New.MTime) < maxEditAge {
+				g.written = max(g.written, ch.New.MTime)
+			}
+			switch {
 			case g == nil:
 			case g.commits == nil:
 				g.commits, g.rested, all = []*manifest.Commit{&commits[i]}, ch.Old.Revision, append(all, g)
 			case g.last().Revision != c.Revision:
 				g.commits = append(g.commits, &commits[i])
+			}
+		}
+	}
+	for _, c := range before {
+		for _, ch := range c.Changes {
+			if g := byRoot[ch.Path]; g != nil && time.Duration(g.commits[0].Time-c.Time) < busyPeriod {
+				g.earlier++
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package fate
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -10,8 +11,12 @@ import (
 const (
 	// maxGuesses is how many take-backs may leave files on a broken gateway. The next one takes all.
 	maxGuesses = 3
-	// busyCommits is how often a file must change during a trial to count as the work of a program.
+	// busyCommits is how often a file must change during a trial, and the busyPeriod before it, to count as the work of a program.
 	busyCommits = 3
+	busyPeriod  = 10 * time.Second
+	// Edits of one revision were made together if they are less than editGap apart. Times count up to maxEditAge.
+	editGap    = time.Second
+	maxEditAge = 10 * time.Minute
 )
 
 // Failure is what is known about the gateway on which a trial has failed.
@@ -22,6 +27,8 @@ type Failure struct {
 	Gone  bool              // it can try nothing any more
 	// Log has the commits of all trees from Since on, those of each tree in order.
 	Log []manifest.Commit
+	// Before has the last commits of the tree before the trial.
+	Before []manifest.Commit
 }
 
 // Retry is a commit that undoes a part of a take-back. Its Of is 0 for the take-back of the same verdict.
@@ -44,7 +51,7 @@ type Verdict struct {
 // Each verdict gives up at least one of the changes that the gateway has.
 func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verdict) {
 	var tried, queued, published []*group
-	for _, g := range groupsOf(back, commits) {
+	for _, g := range groupsOf(back, f.Before, commits) {
 		switch c := g.last(); {
 		case max(g.oldest, g.commits[0].Revision) <= f.UpTo || c.ID.Node == f.Node && InPlace(*c):
 			tried = append(tried, g)
@@ -88,21 +95,23 @@ func (v *Verdict) retry(g *group, node string, kept bool) {
 // because its writer would go on from the old content. Of the others, those that came after the first failure are less likely.
 func (f Failure) sortSuspects(tried []*group) int {
 	innocence := func(a, b *group) int {
-		return cmp.Or(cmp.Compare(len(a.commits)/busyCommits, len(b.commits)/busyCommits),
+		return cmp.Or(cmp.Compare((a.earlier+len(a.commits))/busyCommits, (b.earlier+len(b.commits))/busyCommits),
 			cmp.Compare(max(a.commits[0].Revision, f.Since), max(b.commits[0].Revision, f.Since)),
 			cmp.Compare(len(a.commits), len(b.commits)))
 	}
 	slices.SortStableFunc(tried, func(a, b *group) int {
-		return cmp.Or(innocence(a, b), cmp.Compare(b.commits[0].Revision, a.commits[0].Revision), cmp.Compare(a.rested, b.rested))
+		return cmp.Or(innocence(a, b), cmp.Compare(b.commits[0].Revision, a.commits[0].Revision), cmp.Compare(a.rested, b.rested),
+			cmp.Compare(b.written, a.written))
 	})
-	together := 1
-	for together < len(tried) && innocence(tried[0], tried[together]) == 0 && tried[0].commits[0] == tried[together].commits[0] {
-		together++
+	apart := func(g *group) bool {
+		return innocence(tried[0], g) != 0 || tried[0].commits[0] != g.commits[0] || time.Duration(tried[0].written-g.written).Abs() >= editGap
 	}
-	if together > maxGuesses {
-		return together
+	together := slices.DeleteFunc(slices.Clone(tried), apart)
+	if len(together) <= maxGuesses {
+		return 1
 	}
-	return 1
+	copy(tried, slices.Concat(together, slices.DeleteFunc(slices.Clone(tried), func(g *group) bool { return !apart(g) })))
+	return len(together)
 }
 
 // acquitted returns the changes whose take-back has not repaired the gateway, and the number of such take-backs.
