@@ -154,7 +154,7 @@ func (o *oracle) awaitedEdits(n *vcluster.Node, paths []string) func(output stri
 			}
 			_, path, _ := strings.Cut(w.file, "/")
 			gone, mentioned := files[w.file] != w.content, strings.Contains(output, path)
-			followed := len(o.ledger.where(func(v *write) bool { return v.node == n && v.at.After(w.at) && !v.isBad() })) > 0
+			followed := len(o.ledger.where(func(v *write) bool { return v.node == n && v.at.After(w.at) && !v.isBad() && !v.byProgram })) > 0
 			mustFail := strings.Contains(output, path+" was taken back") && !followed
 			return gone && o.ledger.conflicts(w) || mentioned && !mustFail && (gone || o.excuse(limitJoiner, w.beforeJoin))
 		})

@@ -66,6 +66,8 @@ func (p *play) converges() bool {
 	for _, n := range p.Nodes() {
 		n.Run("status") // for the timeline
 	}
+	p.Gateways()[0].Run("rollout", "status")
+	p.Gateways()[0].Run("log", "-n", "30")
 	if len(p.withBadChange()) == 0 {
 		p.oracle.giveUp(ruleSettles, err)
 	} else {
@@ -132,6 +134,9 @@ func (p *play) finishWork() {
 func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
 	defer o.lock()()
 	m, files, approve := o.of(n), n.Files(), false
+	startedBad := len(o.ledger.where(func(w *write) bool {
+		return w.node == n && w.isHarmful() && !w.published && m.had(w.at, noPower, noGateway)
+	})) > 0
 	restore := m.had(time.Time{}, restoredTrees, otherRoots)
 	for _, w := range o.ledger.where(func(w *write) bool { return w.node == n && !w.published && files[w.file] == w.content }) {
 		key := strings.TrimSuffix(w.file, ".crt") + ".key"
@@ -139,7 +144,7 @@ func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
 		case !w.acknowledged.IsZero() || w.excused && restore:
 		case w.beforeJoin:
 			restore = true
-		case w.isTypo(), w.isBad() && m.had(w.at, noPower, noGateway):
+		case w.isTypo(), w.isBad() && startedBad:
 			steps = append(steps, []string{"write", w.file, "corrected at " + o.c.Timeline.Elapsed().String()})
 		case w.content == "":
 			approve = true

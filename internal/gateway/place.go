@@ -22,7 +22,8 @@ const (
 
 // placements is what the planner remembers about the revisions of a tree.
 type placements struct {
-	ordered manifest.Revision // no commit up to this one waits for another tree
+	caughtUp bool              // the disk has had all that it may take, since a start or a join
+	ordered  manifest.Revision // no commit up to this one waits for another tree
 
 	history            []manifest.Commit // a cache for commitsIn
 	readAfter, readTo  manifest.Revision
@@ -142,7 +143,9 @@ func (p *Planner) nextCheck(now time.Time, t *Tree, upTo manifest.Revision, plan
 	}
 	context := checkContext{notes: t.Disk.Notes}
 	for _, o := range p.others(t) {
-		if t.isMain() && o.moves() && (!o.Disk.Known || !t.filled()) && p.arriving(o) { // Limit does not order trees that start
+		limit, _ := p.Limit(o)
+		o.caughtUp = o.Disk.Known && (o.caughtUp && t.filled() || o.Disk.Revision >= limit)
+		if t.isMain() && o.moves() && !o.caughtUp { // Limit does not order such a tree
 			return false, false
 		}
 		if context.others += o.Disk.Checksum + o.Disk.Changes; o.isMain() && o.Refusal.Lasts() && o.judged != nil {

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -117,6 +118,25 @@ func TestHalfAPairStopsTheReloadOfACheckedTree(t *testing.T) {
 		shared.HoldsHalf(time.Unix(1, 0), time.Unix(1, 0), pair(Half{true, "old"}), pair(key))
 		if got := p.otherObstacle(main); got.Cause != want {
 			t.Errorf("the obstacle is %q, want %q", got, want)
+		}
+	}
+}
+
+func TestARolloutDoesNotExplainAnOlderDisk(t *testing.T) {
+	rollout, refusal := Waits{{Stage: Place, Cause: ByRollout, From: 9}}, Waits{{Stage: Place, Cause: ByCheck, From: 9}}
+	if got := [3]bool{rollout.Explain(3), rollout.Explain(8), refusal.Explain(3)}; got != [3]bool{false, true, true} {
+		t.Errorf("an older disk, a current one and a refusing one are explained: %v", got)
+	}
+}
+
+func TestOnlyACurrentOfferQueuesBehindOtherTrials(t *testing.T) {
+	for expected, waits := range map[manifest.Revision]bool{0: true, 3: false} {
+		p, main, _ := twoTrees(slices.Concat(by("me", 3), by("a", 5)), nil)
+		main.Log.Rollout, main.Log.Manifest = triedBy("me", 3, 0), manifest.New()
+		main.Log.Rollout.Newest, main.Log.Rollout.Rules.AuthorFirst = 5, true
+		main.Log.Manifest.Set("a", manifest.Node{Entry: manifest.Entry{Kind: manifest.Dir}, Revision: 3})
+		if w, _ := p.Admit(main, &Offer{Changes: []manifest.Change{{Path: "a", Expect: expected}}}); w.Lasts() != waits {
+			t.Errorf("an edit of revision %d waits for %q", expected, w)
 		}
 	}
 }

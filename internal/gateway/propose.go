@@ -80,11 +80,15 @@ func (p *Planner) Admit(t *Tree, o *Offer) (w Wait, giveUp bool) {
 			return Wait{Cause: ByRollout, Why: "a rollout has just reached this node"}, true
 		}
 	}
-	outdated := func(c manifest.Change) bool { // the tree cannot place a path while it offers it
-		n, _ := t.Given.Manifest.Get(c.Path)
+	return w, w.Lasts() && t.Given.Revision > t.Disk.Revision && o.outdated(t.Given) // the tree cannot place a path while it offers it
+}
+
+// outdated reports whether a view has changed one of the offered paths.
+func (o *Offer) outdated(v manifest.View) bool {
+	return slices.ContainsFunc(o.Changes, func(c manifest.Change) bool {
+		n, _ := v.Manifest.Get(c.Path)
 		return n.Revision != c.Expect
-	}
-	return w, w.Lasts() && t.Given.Revision > t.Disk.Revision && slices.ContainsFunc(o.Changes, outdated)
+	})
 }
 
 func isTakeBack(c manifest.Commit) bool { return c.TakesBack != 0 }
@@ -120,10 +124,12 @@ func (t *Tree) pinsEdits() Wait {
 
 // queues reports whether an offer is committed behind the trial of another node. It waits for one trial at most, and for none
 // if this gateway loads it anyway. Further edits gather on the disk, so the queue is no longer than the list of nodes.
+// An outdated offer would keep its paths from this node's trial until the end of the queue.
 func (p *Planner) queues(t *Tree, o *Offer) bool {
 	r := t.Log.Rollout
 	hasWaited := t.gaveWay || o.met != nil && r.Base > o.met.Base
-	return r.Rules.AuthorFirst && r.State == manifest.RolloutRunning && !p.isQueued(t) && (hasWaited || slices.ContainsFunc(p.Trees, p.OnTrial))
+	return r.Rules.AuthorFirst && r.State == manifest.RolloutRunning && !p.isQueued(t) &&
+		(hasWaited || slices.ContainsFunc(p.Trees, p.OnTrial)) && !o.outdated(t.Log)
 }
 
 func (p *Planner) isQueued(t *Tree) bool {

@@ -343,7 +343,8 @@ func (t *Tracker) carryDeadline() {
 
 // Overdue reports whether `health` has failed for too long in this trial, even if the newest files are not tried yet.
 func (t *Tracker) Overdue() bool {
-	return t.onTrial && t.record.Health.Failed() && !t.failingAcross.IsZero() && !t.record.Health.At.Before(t.failingAcross)
+	r := t.record
+	return t.onTrial && r.Health.Failed() && r.Health.Files.Revision >= t.trialFrom && !cmp.Or(t.failingAcross, r.FailingSince).IsZero()
 }
 
 // healthFailed records a failure of `health` once the gateway has had its time.

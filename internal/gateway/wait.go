@@ -86,6 +86,13 @@ func (all Waits) Stuck() Waits {
 	return slices.DeleteFunc(slices.Clone(all), func(w Wait) bool { return !w.Stuck })
 }
 
+// Explain reports whether a disk is at a revision only because of a wait. One that catches up may have rollouts ahead, too.
+func (all Waits) Explain(placed manifest.Revision) bool {
+	return slices.ContainsFunc(all, func(w Wait) bool {
+		return w.Stage == Place && (placed+1 >= w.From || w.Cause != ByRollout && w.Cause != ByOtherTree)
+	})
+}
+
 // Obstacle says why the gateway must not read a tree now.
 func Obstacle(disk loop.Placement) Wait {
 	switch {

@@ -80,7 +80,13 @@ func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Resu
 	case !offer.Challenge:
 		c.Rollout = g.Rollout()
 	}
-	return g.Log.Propose(ctx, c)
+	res, err := g.Log.Propose(ctx, c)
+	if err == nil && res.Revision == 0 {
+		if v, _ := g.Log.View(g.cfg.Tree); !v.Rollout.Reached(g.cfg.Self) { // the paths must not wait for the end of that rollout
+			return manifest.Result{}, cluster.NotCommitted(errors.New("a rollout has changed the same paths"))
+		}
+	}
+	return res, err
 }
 
 func (g *Gate) offer(ctx context.Context, edits []manifest.Change) *gateway.Offer {

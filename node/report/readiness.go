@@ -141,7 +141,9 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 				rt.LostEntries = max(1, view.Manifest.Len())
 			}
 		}
-		f.Trees = append(f.Trees, r.History.Tree(rt, is.Applied, newest, now))
+		rt = r.History.Tree(rt, is.Applied, newest, now)
+		rt.Stays = rt.Stays && (rt.Reached || a.tree.Release.Waits().Explain(is.Applied))
+		f.Trees = append(f.Trees, rt)
 	}
 	return f
 }
