@@ -74,4 +74,7 @@ func TestWaitLooksAgain(t *testing.T) {
 			t.Error(err)
 		}
 	}
+	write(t, c.dir, "refuses", "yes")
+	write(t, other.tree, ".local.swp", "refused")
+	expectAnswer(t, other.ask("wait"), 1, "no reload")
 }

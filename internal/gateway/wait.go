@@ -81,6 +81,11 @@ func (all Waits) At(s Stage) Wait {
 	return Wait{}
 }
 
+// Has reports whether revisions wait for one of some causes.
+func (all Waits) Has(causes ...Cause) bool {
+	return slices.ContainsFunc(all, func(w Wait) bool { return w.Stage == Place && slices.Contains(causes, w.Cause) })
+}
+
 // Stuck returns those for which a person may have to act.
 func (all Waits) Stuck() Waits {
 	return slices.DeleteFunc(slices.Clone(all), func(w Wait) bool { return !w.Stuck })

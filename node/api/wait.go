@@ -33,6 +33,11 @@ func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitR
 	if err != nil {
 		return nil, err
 	}
+	if view, known := s.cfg.Log.View(req.GetTree()); known {
+		for _, p := range linkTargets(view.Manifest, paths) {
+			paths, req.Paths = append(paths, p), append(req.Paths, []byte(p))
+		}
+	}
 	w := &waiter{localService: s, req: req, command: lostedit.Command{
 		Node: string(s.cfg.Self), Begun: req.GetBegunNs(), Revision: s.cfg.Log.Revision(), Paths: paths, OnlyNew: req.GetOnlyNew(),
 	}}

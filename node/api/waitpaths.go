@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/gatesync/gatesync/history"
@@ -50,6 +51,26 @@ func (w *waiter) newestOfPaths(ctx context.Context) (rev manifest.Revision, err 
 		}
 	}
 	return rev, nil
+}
+
+// linkTargets returns the committed paths to which links at, above or below some paths lead, as those of sites-enabled do.
+func linkTargets(m *manifest.Manifest, paths []manifest.Path) []manifest.Path {
+	all, seen := slices.Clone(paths), map[manifest.Path]bool{}
+	follow := func(link, p manifest.Path) bool {
+		if e := m.Entry(link); e.Kind == manifest.Symlink {
+			if to := manifest.Path(path.Join(string(link.Dir()), e.Target, string(p[len(link):]))); !seen[to] && !m.Entry(to).Absent() {
+				all, seen[to] = append(all, to), true
+			}
+		}
+		return true
+	}
+	for i := 0; i < len(all); i++ {
+		for at := all[i]; at != ""; at = at.Dir() {
+			follow(at, all[i])
+		}
+		m.Under(all[i], func(p manifest.Path, _ manifest.Node) bool { return follow(p, p) })
+	}
+	return all[len(paths):]
 }
 
 // behindLink returns an error if a link keeps p from being replicated with its tree.

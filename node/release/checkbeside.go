@@ -97,7 +97,7 @@ func (g *Gate) needsHeld(ctx context.Context, main *Gate, from, to *manifest.Man
 	return o, before.OK
 }
 
-// checkBeforeReload runs the main tree's check if another tree has placed files without its consent.
+// checkBeforeReload runs the main tree's check if a tree has files that it has not judged.
 func (g *Gate) checkBeforeReload(ctx context.Context) gateway.Run {
 	for _, o := range g.driver.open() {
 		if !o.hooks.unchecked.Swap(false) {

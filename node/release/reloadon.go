@@ -43,9 +43,9 @@ func stampsOf(dir, patterns string) (s fileStamps, err error) {
 
 // ignoredFiles has the stamps of the files of hooks.reload_on.
 type ignoredFiles struct {
-	mu                       longlock.Mutex
-	known                    bool
-	loaded, previous, warned string
+	mu               longlock.Mutex
+	known            bool
+	loaded, previous string
 }
 
 func (g *Gate) watchIgnored(ctx context.Context) {
@@ -54,7 +54,7 @@ func (g *Gate) watchIgnored(ctx context.Context) {
 	}
 }
 
-// lookAtIgnored makes apply due if a file of hooks.reload_on has changed and passes the check.
+// lookAtIgnored makes the check and apply due if a file of hooks.reload_on has changed.
 // Unless its writer is known to have finished, it must be the same as at the last look.
 func (g *Gate) lookAtIgnored(ctx context.Context, finished bool) {
 	if g.hooks == nil || g.cfg.Hooks.ReloadOn == "" {
@@ -74,12 +74,12 @@ func (g *Gate) lookAtIgnored(ctx context.Context, finished bool) {
 	if f.known, f.previous = true, now.text; !finished || now.text == f.loaded {
 		return
 	}
-	switch why, err := g.runMainCheck(ctx); {
-	case why == "" && err == nil:
-		f.loaded = now.text
-		g.Placed()
-	case f.warned != now.text:
-		f.warned = now.text
-		g.cfg.Logger.Warn("a file of reload_on does not pass the check, so no reload follows", "tree", g.cfg.Tree, "why", why, "err", err)
+	if g.onTrial() { // a refusal would count against the change on trial
+		if why, err := g.runMainCheck(ctx); why != "" || err != nil {
+			return
+		}
 	}
+	f.loaded = now.text
+	g.hooks.unchecked.Store(true)
+	g.Placed()
 }

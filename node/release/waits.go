@@ -30,13 +30,6 @@ func (g *Gate) Stays() string {
 	return w.Why
 }
 
-// LacksContent reports whether the check cannot run because the committed files cannot be fetched.
-func (g *Gate) LacksContent() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.facts.Refusal.Cause == gateway.ByContent && g.hold == nil
-}
-
 // Upcoming returns the revision that the tree gets if the check passes. It is 0 if the check has refused its files.
 func (g *Gate) Upcoming() manifest.Revision {
 	g.mu.Lock()

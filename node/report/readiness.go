@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/ready"
 	"github.com/gatesync/gatesync/node/trees"
@@ -126,7 +127,8 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 		}
 		rt := ready.Tree{Name: name, Lost: is.RootLost, Missing: is.Missing, Failing: len(is.Failing), Stays: a.tree.Release.Stays() != ""}
 		rt.Starting, rt.ImportHeldOn = is.Starting, r.importHolder(name)
-		rt.Applied, rt.LacksContent = is.Applied, a.tree.Release.LacksContent()
+		waits := a.tree.Release.Waits()
+		rt.Applied, rt.LacksContent = is.Applied, waits.Has(gateway.ByContent) && !waits.Has(gateway.ByPin, gateway.ByDeployment)
 		h := a.tree.Release.Health()
 		if h.Broken {
 			rt.BrokenSince = h.Failure.Since
@@ -142,7 +144,7 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 			}
 		}
 		rt = r.History.Tree(rt, is.Applied, newest, now)
-		rt.Stays = rt.Stays && (rt.Reached || a.tree.Release.Waits().Explain(is.Applied))
+		rt.Stays = rt.Stays && (rt.Reached || waits.Explain(is.Applied))
 		f.Trees = append(f.Trees, rt)
 	}
 	return f

@@ -46,7 +46,7 @@ func (c Command) AddTakenBack(edits map[manifest.Path]Edit, all []Change, tree s
 		case !ch.Last, ch.Commit.Tree != tree, by.Revision <= after:
 			continue
 		case e.Kind == TakenBack && e.By == by.Revision: // it was reported
-		case ch.Commit.ID.Node == c.Node && (e.Kind != Conflict || e.Time <= ch.Commit.Time):
+		case ch.Commit.ID.Node == c.Node && (e.Kind != Conflict || e.By == by.Revision || e.Time <= ch.Commit.Time):
 			e = Edit{Path: ch.Path, Entry: ch.Entry, Kind: TakenBack, By: by.Revision, Time: ch.Commit.Time, Why: by.Message}
 		case e.Kind == Duplicate && e.By >= by.Revision && e.Entry.Same(ch.Entry):
 			e.Kind, e.By, e.Why = TakenBack, by.Revision, by.Message

@@ -122,7 +122,7 @@ func TreeKeys() []Key {
 		{"hooks.pid_file", Reopen, "", "the pid file of the gateway's master process, if `apply` is your own script."},
 		{"hooks.shared_with", Reopen, "", "use [the hooks of another tree](design/hooks.md#certificates-in-another-tree)."},
 		{"hooks.reload_on", Reopen, "", "patterns of ignored files that the gateway reads, with blanks between them. About two seconds " +
-			"after an edit, this node runs `check` and then `apply`. A refusal is only logged. `wait` waits for the reload."},
+			"after an edit, this node runs `check` and then `apply`. `wait` waits for that, and fails after a refusal."},
 		{"hooks.privileged", Reopen, "", "the hooks keep the [daemon's rights](design/hooks.md#under-systemd)."},
 		{"hooks.switch", Reopen, "", "the command that makes the gateway's path lead to `{dir}` when the tree moves and no link can be " +
 			"replaced."},
