@@ -88,3 +88,17 @@ func (n *membership) renewer() *certificates.Renewer {
 		Others: n.members.OtherIDs, Sign: n.selfSigner().SignWith(n.signer(), n.members.LogRead),
 	}
 }
+
+// listedSeeds returns the seeds that should all lead to this cluster. It leaves out those that the list
+// of `up` no longer has, because another cluster may have these addresses by now.
+func (n *storage) listedSeeds() []string {
+	var list []string
+	if datadir.ReadJSON(n.dir.ListPath(), &list) != nil {
+		return n.cfg.Seeds
+	}
+	list = slices.DeleteFunc(list, func(a string) bool { return !slices.Contains(n.cfg.Seeds, a) })
+	if len(list) == 0 {
+		return n.cfg.Seeds
+	}
+	return list
+}

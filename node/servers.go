@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/notify"
 	"github.com/gatesync/gatesync/internal/remote"
@@ -210,4 +211,13 @@ func (n *servers) explainer() *api.Explainer {
 		Self: n.file.Node, Name: n.file.Name, Peers: n.peers, Trees: n.trees, Blobs: n.blobs, Log: n.log,
 		Diverged: n.report.Diverged, Idle: n.opts.DryRun,
 	}
+}
+
+// rootAccess returns the access to the directory of each tree, in the form of the rule root_access.
+func (n *servers) rootAccess() map[string]string {
+	all := map[string]string{}
+	for _, t := range n.trees.Wanted() {
+		all[t.Name] = checkout.RootAccess(t.Path)
+	}
+	return all
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -187,4 +188,14 @@ func (s *localService) AbortDeployment(ctx context.Context, req *pb.AbortDeploym
 		return &pb.AbortDeploymentResponse{None: err.Error()}, nil
 	}
 	return &pb.AbortDeploymentResponse{PutBack: uint64(n)}, err
+}
+
+// deploymentResponse tells the command what the gateways must run after a deployment.
+func (s *localService) deploymentResponse(tree string, o deploy.Outcome) *pb.CommitDeploymentResponse {
+	content, rev := o.Content(s.cfg.Log, tree)
+	res := &pb.CommitDeploymentResponse{Revision: uint64(o.Revision), Rollout: o.StepByStep, ContentRevision: uint64(rev)}
+	for p, e := range content {
+		res.Content = append(res.Content, &pb.Change{Path: []byte(p), New: proto.FromEntry(e)})
+	}
+	return res
 }

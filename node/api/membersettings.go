@@ -2,10 +2,14 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/redact"
+	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -33,4 +37,13 @@ func withoutCommands(all []config.Setting) []config.Setting {
 		}
 	}
 	return all
+}
+
+// settingsJSON encodes settings for the caller. Another node gets no passwords of URLs.
+func settingsJSON(ctx context.Context, settings any) ([]byte, error) {
+	b, err := json.Marshal(settings)
+	if _, onSocket := local.CallerUID(ctx); onSocket || remote.ActorOf(ctx).Node == "" {
+		return b, err
+	}
+	return redact.PasswordsInJSON(b), err
 }

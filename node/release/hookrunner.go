@@ -3,12 +3,17 @@ package release
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/hook/hookservice"
+	"github.com/gatesync/gatesync/internal/hook/sandbox"
 	"github.com/gatesync/gatesync/internal/hook/workers"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -147,3 +152,54 @@ func (r *hookRunner) save() {
 	}
 	r.saved = record
 }
+
+// hookStarter returns the starter of apply and health. Under the service they lose the daemon's
+// rights over files, and the hook service runs systemctl for them.
+func hookStarter(cfg Config) starter {
+	service := hookservice.Client{Socket: cfg.HookSocket, Spare: cfg.spare}
+	return func(ctx context.Context, args []string, output *tail) (sandbox.Result, error) {
+		ctx = platform.With(ctx, cfg.Host)
+		c := sandbox.Command{
+			Args: args, Dir: cfg.Path, Env: os.Environ(),
+			Launcher: cfg.Launcher, NoFileRights: service.Installed() && !cfg.Hooks.Privileged,
+		}
+		if !service.Installed() || hookservice.ReloadOf(args) == "" {
+			return sandbox.Run(ctx, c, output)
+		}
+		result, refusal := service.Reload(ctx, args, output)
+		if !errors.Is(refusal, hookservice.ErrNotAllowed) {
+			return result, refusal
+		}
+		result, err := sandbox.Run(ctx, c, output) // a polkit rule may allow it
+		if result.Exit != "" {
+			result.Exit = fmt.Sprintf("%s (%v)", result.Exit, refusal)
+		}
+		return result, err
+	}
+}
+
+// placerOf adapts a Syncer for the hooks.
+func (g *Gate) placerOf(s Syncer) placer {
+	if d, ok := s.(placer); ok {
+		return d
+	}
+	return plainSyncer{g, s}
+}
+
+// plainSyncer serves a Syncer that has only the methods of that interface. It takes each released
+// revision for a change of the files.
+type plainSyncer struct {
+	gate   *Gate
+	syncer Syncer
+}
+
+func (d plainSyncer) Outlook(ctx context.Context) (loop.Outlook, error) {
+	view, _ := d.gate.View(d.gate.cfg.Tree)
+	err := d.syncer.WaitApplied(ctx, view.Revision)
+	return loop.Outlook{Placement: loop.Placement{Known: true, Revision: view.Revision, Checksum: uint64(view.Revision)}}, err
+}
+
+func (plainSyncer) NextRound() <-chan struct{}           { return nil }
+func (plainSyncer) Notice(context.Context) error         { return nil }
+func (plainSyncer) Mark(context.Context) (uint32, error) { return 0, nil }
+func (plainSyncer) RecheckRefused()                      {}

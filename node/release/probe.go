@@ -1,19 +1,24 @@
 package release
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"syscall"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/redact"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/hook/workers"
 	"github.com/gatesync/gatesync/internal/platform"
+	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 // This file finds out whether a failure belongs to new files, or to a gateway that is stopped or was failing before.
@@ -104,4 +109,72 @@ func isStopped(r gateway.Record) bool {
 		newest = r.Health
 	}
 	return newest != nil && newest.Process == gateway.Stopped
+}
+
+// get asks a URL. Any status below 400 is a success. A redirect is an answer, and is not followed.
+func get(ctx context.Context, url string, limit time.Duration) (o Outcome) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	o.At = time.Now()
+	defer func() { o.Seconds, o.Why = time.Since(o.At).Seconds(), redact.Passwords(o.Why) }()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		o.Why = err.Error()
+		return o
+	}
+	t := &http.Transport{DisableKeepAlives: true, DialContext: platform.From(ctx).Dial} // the gateway of this machine needs no proxy
+	defer t.CloseIdleConnections()
+	client := &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	res, err := client.Do(req)
+	if err != nil {
+		o.Why = err.Error()
+		return o
+	}
+	_ = res.Body.Close()
+	if o.OK = res.StatusCode < http.StatusBadRequest; !o.OK {
+		o.Why = url + " answers " + res.Status
+	}
+	return o
+}
+
+// A reinstalled nginx passes its check, and answers 200 on /. It differs from a release in two ways: its files
+// went while it was stopped, and it then shows the package's page.
+
+const (
+	welcomeTitle = "<title>Welcome to nginx"
+	// welcomeLimit is how many bytes of an answer are searched for the title.
+	welcomeLimit = 256
+)
+
+// notePurge records that a stopped gateway has lost its files, until the disk agrees with the cluster again.
+func (r *hookRunner) notePurge(disk loop.Placement) {
+	switch pidFile := r.cfg.Hooks.PIDFile; {
+	case !r.cfg.AuthorFirst || pidFile == "" || !disk.Known:
+	case disk.Missing > 0 && !workers.Runs(r.cfg.Host, pidFile):
+		r.purged.Store(true)
+	case disk.Missing == 0 && !disk.Changing && disk.Refused == "" && disk.Uncommitted == 0:
+		r.purged.Store(false)
+	}
+}
+
+// reinstalled reports whether the URL in the health hook shows nginx's welcome page after a purge.
+func (r *hookRunner) reinstalled(ctx context.Context) bool {
+	words, _ := config.CommandWords(r.cfg.Hooks.Health) // validated
+	i := slices.IndexFunc(words, config.IsURL)
+	if i < 0 || !r.purged.Load() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.cfg.Hooks.Limit())
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, words[i], nil)
+	if err != nil {
+		return false
+	}
+	res, err := (&http.Transport{DisableKeepAlives: true, DialContext: r.cfg.Host.Dial}).RoundTrip(req)
+	if err != nil {
+		return false
+	}
+	start, err := io.ReadAll(io.LimitReader(res.Body, welcomeLimit))
+	_ = res.Body.Close() // it was only read
+	return err == nil && bytes.Contains(start, []byte(welcomeTitle))
 }

@@ -9,9 +9,11 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/ready"
 	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer"
 )
@@ -159,4 +161,20 @@ func (r *Report) Stuck() (names []string) {
 		names = append(names, l.String())
 	}
 	return names
+}
+
+// importHolder returns the name of another member that holds the first import of a tree, or "". The last report
+// of a member that is down counts, because the files are still missing. A node with an import of its own serves that.
+func (r *Report) importHolder(tree string) string {
+	view, _ := r.Log.View(tree)
+	holds := func(t *pb.TreeState) bool {
+		return t.GetName() == tree && repair.LacksImport(view.Manifest, t.GetHeldImport())
+	}
+	for _, m := range r.Members.All() {
+		h, _ := r.Peers.Last(m.ID)
+		if m.ID != r.File.Node && slices.ContainsFunc(h.State.GetTrees(), holds) && !slices.ContainsFunc(r.Trees.States(), holds) {
+			return m.Name
+		}
+	}
+	return ""
 }

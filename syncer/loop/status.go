@@ -3,6 +3,7 @@ package loop
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -193,4 +194,26 @@ func (l *Loop) Works() (lines []string) {
 			w.path, w.state, w.again, w.news.pending, w.trouble.tries, w.trouble.why, w.proposal.asParent, w.dirToMake, w.at))
 	}
 	return lines
+}
+
+// Unfinished returns a path at or below one of these whose edit or committed change is under way, or the zero value.
+// A busy file counts only if it is named itself or lacks a change.
+func (l *Loop) Unfinished(paths []manifest.Path) (found Trouble) {
+	if !l.mayAct() || l.root.phase != member {
+		return Trouble{paths[0], "the tree has not been compared with the cluster yet"}
+	}
+	if l.awaitsRecheck(l.works.mark + 1) {
+		for p := range l.refusals.seen {
+			if slices.Contains(paths, p) || slices.ContainsFunc(paths, p.Under) {
+				return Trouble{p, "it is checked again"}
+			}
+		}
+	}
+	l.works.each(func(w *work) bool {
+		if slices.Contains(paths, w.path) || slices.ContainsFunc(paths, w.path.Under) && (w.count().awaited || w.news.pending > 0) {
+			found = Trouble{w.path, w.trouble.why}
+		}
+		return found.Path == ""
+	})
+	return found
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/policy/reserve"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -134,4 +135,9 @@ func (e *earlyFiles) close() {
 		f.file.Discard()
 	}
 	clear(e.files)
+}
+
+// reserveOn returns how many bytes stay free on the volume of a root.
+func (t *Tree) reserveOn(root vfs.FS) int64 {
+	return reserve.OfTree(t.cfg.Reserve, root.Capabilities().Size)
 }

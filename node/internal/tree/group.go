@@ -23,6 +23,7 @@ import (
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/members"
+	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
@@ -258,4 +259,22 @@ func newest(all []*parts, name string) *parts {
 		}
 	}
 	return nil
+}
+
+// AddStatus adds what the supervisors know to the trees of a status.
+func (g *Group) AddStatus(s *status.Status) {
+	for i := range s.Trees {
+		t := &s.Trees[i]
+		p := g.opened(t.Name)
+		if p == nil {
+			continue
+		}
+		t.Operation, t.SwitchRisk = p.owner.current().String(), standby.SwitchRisk(p.Settings())
+		if notice := p.upgrade.Load().last.Load().Explain(); notice != "" {
+			t.Notices = append(t.Notices, notice)
+		}
+		if p.owner.state() == operation.Held && t.Storage != syncer.StorageLocal {
+			t.HoldSharedWith = p.reportedSharers()
+		}
+	}
 }
