@@ -1,6 +1,7 @@
 package oldernode
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/policy/pair"
@@ -24,6 +25,21 @@ func TreeState(t *pb.TreeState) {
 	if t.GetHeldHalves() == 0 && strings.Contains(t.GetHeldWhat(), "("+repair.AwaitsPair+")") {
 		t.HeldHalves = 1
 	}
+}
+
+// Outcomes returns the nodes of a wait. From an older daemon, these are only those that have the revision.
+func Outcomes(res *pb.WaitResponse) (nodes []*pb.NodeOutcome) {
+	if len(res.GetNodes()) > 0 {
+		return res.GetNodes()
+	}
+	for _, name := range res.GetApplied() {
+		n := &pb.NodeOutcome{Name: name, State: pb.NodeOutcome_APPLIED}
+		if slices.ContainsFunc(res.GetFailed(), func(line string) bool { return strings.HasPrefix(line, name+": ") }) {
+			n.Reason = pb.NodeOutcome_HOOK_FAILED
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes
 }
 
 // LacksPreview reports whether a daemon has refused a dry run because it does not know any.

@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/oldernode"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -188,7 +189,7 @@ func lostEdits(res *pb.WaitResponse) (edits []jsonLostEdit) {
 // appliedLine names the nodes that run the revision, apart from those that have its files and a failed hook.
 func appliedLine(res *pb.WaitResponse) string {
 	var well, failed []string
-	for _, n := range res.GetNodes() {
+	for _, n := range oldernode.Outcomes(res) {
 		switch {
 		case n.GetState() != pb.NodeOutcome_APPLIED:
 		case n.GetReason() == pb.NodeOutcome_HOOK_FAILED:
