@@ -73,7 +73,7 @@ func (p *Planner) restrain(now time.Time, t *Tree, common Wait, plan *Plan) {
 		!plan.reached(now, t.gathering.since.Add(GatherTimeout)) {
 		common = cmp.Or(common, Wait{Cause: ByOtherTree, Why: "one reload will also load a change of tree " + awaited.Name})
 	}
-	k.Block(blocked.Why)
+	k.blocked = blocked.Why
 	switch k.delayed = common.Lasts() && common.Cause != ByOtherTree; {
 	case !due:
 		t.loadWait = Wait{}

@@ -25,7 +25,7 @@ func TestAnotherTreeBlocksApply(t *testing.T) {
 	tracker, now := New(Hooks{Apply: "reload"}, Record{}), time.Unix(1, 0)
 	tracker.Observe(now, loop.Placement{Known: true, Changes: 1})
 	for _, c := range [][2]string{{"a refused edit", ""}, {"", "apply"}} {
-		tracker.Block(c[0])
+		tracker.blocked = c[0]
 		if hook, _ := tracker.Next(now.Add(time.Hour), false); string(hook) != c[1] {
 			t.Errorf("with the obstacle %q, the hook is %q, want %q", c[0], hook, c[1])
 		}

@@ -140,3 +140,19 @@ func TestOnlyACurrentOfferQueuesBehindOtherTrials(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEditThatAnotherTreesReloadHasReadIsBlamed(t *testing.T) {
+	for read, want := range map[bool]manifest.Revision{true: 5, false: 0} {
+		p, main, _ := twoTrees(by("me", 5), nil)
+		now, k := time.Unix(1, 0), main.Tracker
+		k.Probed(now, Run{OK: true})
+		k.Observe(now, loop.Placement{Known: true, Changing: read})
+		k.share(now, Apply, false)
+		main.Log.Rollout = triedBy("me", 5, 0)
+		p.Decide(now)
+		k.Probed(now, Run{Process: Running})
+		if p.Decide(now); k.Record().Failure.Revision != want {
+			t.Errorf("read %v: the failure begins with revision %d", read, k.Record().Failure.Revision)
+		}
+	}
+}

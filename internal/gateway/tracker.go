@@ -53,7 +53,7 @@ type Tracker struct {
 	record  Record
 	disk    loop.Placement // the last one that was known
 	known   bool           // of the last observation
-	blocked string         // see Block
+	blocked string         // the Obstacle of another tree that the gateway reads, or ""
 
 	changedAt time.Time // of the newest generation
 	dueSince  time.Time // of the oldest generation with which no `apply` has begun
@@ -71,6 +71,7 @@ type Tracker struct {
 	// failingAcross is when `health` began to fail with earlier files, whose deadline still counts.
 	failingAcross time.Time
 	readUnproven  bool // unproven, when `apply` last began
+	editsRead     bool // the healthy gateway was reloaded for another tree while this one changed
 
 	// The Planner sets these.
 	delayed   bool              // `apply` must not run yet
@@ -171,9 +172,6 @@ func (t *Tracker) Waits() string {
 	return cmp.Or(Obstacle(t.disk).Why, t.blocked)
 }
 
-// Block notes the Obstacle of another tree that the gateway reads, or "".
-func (t *Tracker) Block(why string) { t.blocked = why }
-
 // Next returns the hook that must run now. If there is none, it returns when to ask again, or the
 // zero time if only a change of the tree can make one due. onTrial is true while a rollout needs
 // to know whether the gateway stays healthy.
@@ -213,6 +211,7 @@ func (t *Tracker) share(now time.Time, hook Hook, onTrial bool) {
 		t.onTrial = onTrial
 		t.begin(now, hook, onTrial)
 	}
+	t.editsRead = t.editsRead || hook == Apply && t.running == "" && t.disk.Changing && t.seenHealthy && !t.record.Failure.Lasts()
 }
 
 // applyAt returns when `apply` has to run.
@@ -317,7 +316,7 @@ func (t *Tracker) finish(now time.Time, result *Run) {
 		t.failingAcross = time.Time{}
 	case !result.Failed():
 		r.Health, r.Healthy, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
-		r.Failure, t.seenHealthy, t.failingAcross = Failure{}, true, time.Time{}
+		r.Failure, t.seenHealthy, t.editsRead, t.failingAcross = Failure{}, true, false, time.Time{}
 	default:
 		t.healthFailed(now, result)
 	}

@@ -21,6 +21,7 @@ const (
 // trial is what the planner remembers about a change that this gateway gets before others.
 type trial struct {
 	trialBegan time.Time
+	failing    bool // at the last plan
 	passing    bool
 	passed     manifest.Revision
 	passEnd    time.Time
@@ -50,11 +51,14 @@ func (p *Planner) noteTrial(now time.Time, t *Tree) {
 	if r := t.Log.Rollout; p.OnTrial(t) {
 		from = r.Base + 1
 	}
-	if f := &t.Tracker.record.Failure; f.ByEdit && from > 0 && t.Tracker.trialFrom == 0 &&
-		slices.ContainsFunc(t.commitsIn(from-1, t.Log.ReleasedTo(p.Self)), p.isOwnEdit) {
-		f.Revision = max(f.Revision, from) // the gateway may have loaded the edit before its commit
+	f := &t.Tracker.record.Failure
+	if (f.ByEdit || f.Lasts() && t.Tracker.editsRead) && from > 0 && (t.Tracker.trialFrom == 0 || !t.failing) {
+		commits := t.commitsIn(from-1, t.Log.ReleasedTo(p.Self))
+		if i := slices.IndexFunc(commits, p.isOwnEdit); i >= 0 { // the gateway may have loaded the edit before its commit
+			f.Revision = max(f.Revision, commits[i].Revision)
+		}
 	}
-	if from != t.Tracker.trialFrom {
+	if t.failing = f.Lasts(); from != t.Tracker.trialFrom {
 		t.Tracker.trialFrom, t.trialBegan, t.Tracker.failingAcross, t.Tracker.masked = from, now, time.Time{}, false
 	}
 }
