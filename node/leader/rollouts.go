@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
@@ -157,10 +159,15 @@ func (c *RolloutControl) steer(ctx context.Context, tree string, epoch uint64, s
 		how := &pb.CommitRetry{Of: uint64(r.Of), Kept: r.Kept, Whole: r.Whole}
 		retries = append(retries, &pb.RolloutRetry{Retry: how, Node: r.Node, Changes: r.Changes})
 	}
-	return commit(ctx, c.Log, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{
+	steer := &pb.SteerRollout{
 		Tree: tree, Epoch: epoch, Node: string(c.Self), Receipts: receipts, FailedOn: step.verdict.FailedOn, Retries: retries,
 		Action: uint32(step.Action), Nodes: step.Nodes, Why: step.Why, Proven: step.Proven, UpTo: uint64(step.upTo),
-	}}})
+	}
+	const envelope = 1024                              // bytes that the log adds
+	if proto.Size(steer) > machine.MaxEntry-envelope { // the take-back itself must never fail
+		steer.Retries = nil
+	}
+	return commit(ctx, c.Log, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: steer}})
 }
 
 // logStep logs a step.

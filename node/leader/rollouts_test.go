@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
@@ -208,5 +209,27 @@ func TestRolloutOfTheFirstFiles(t *testing.T) {
 	v, _ := b.log.View("site")
 	if r := v.Rollout; r.State != manifest.RolloutPaused || !strings.Contains(r.Why, "would delete 1 of 1 files") {
 		t.Errorf("%+v", r)
+	}
+}
+
+// lastCommand is a log that only keeps the last command.
+type lastCommand struct {
+	*targetsInLog
+	got *pb.Command
+}
+
+func (l *lastCommand) Do(_ context.Context, c *pb.Command) (*pb.Outcome, error) {
+	l.got = c
+	return &pb.Outcome{}, nil
+}
+
+func TestATakeBackAlwaysFitsTheLog(t *testing.T) {
+	for files, retries := range map[int]int{10_000: 1, machine.MaxEntry: 0} {
+		log := &lastCommand{}
+		step := RolloutStep{Action: machine.RolloutRevert, verdict: fate.Verdict{Retries: []fate.Retry{{Changes: make([]uint32, files)}}}}
+		err := (&RolloutControl{Log: log}).steer(t.Context(), "site", 1, step, nil)
+		if got := len(log.got.GetSteerRollout().GetRetries()); err != nil || got != retries {
+			t.Errorf("%d innocent files: %d retries, error %v", files, got, err)
+		}
 	}
 }
