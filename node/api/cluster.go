@@ -170,7 +170,7 @@ func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 // Applied answers once this node's trees have applied a revision.
 func (s *clusterService) Applied(ctx context.Context, req *pb.AppliedRequest) (*pb.AppliedResponse, error) {
 	if req.GetRecheck() && s.cfg.OpenTrees != nil {
-		recheck(ctx, s.cfg.OpenTrees.All())
+		recheck(ctx, s.cfg.OpenTrees.All(), req.GetTree())
 	}
 	if limited(req) && s.cfg.OpenTrees != nil {
 		states, err := appliedPaths(ctx, s.cfg.OpenTrees, req)

@@ -78,7 +78,7 @@ func (s *localService) lookAgain(ctx context.Context, tree string) {
 	}
 	q := flushQuestion(&pb.FlushRequest{Trees: treeNames(s.cfg.Log, tree)}, timeout)
 	q.self = func(ctx context.Context) (*pb.FlushResponse, error) {
-		recheck(ctx, s.cfg.Trees.All())
+		recheck(ctx, s.cfg.Trees.All(), tree)
 		return &pb.FlushResponse{}, nil
 	}
 	refuses := func(t *pb.TreeState) bool {
@@ -89,10 +89,13 @@ func (s *localService) lookAgain(ctx context.Context, tree string) {
 	}), q)
 }
 
-// recheck looks at the files of reload_on, and checks refused revisions again. Refused edits are checked after each scan.
-func recheck(ctx context.Context, list []*trees.Tree) {
+// recheck looks at the files of reload_on, and checks refused revisions again, in one tree or ("") in all.
+// Refused edits are checked after each scan.
+func recheck(ctx context.Context, list []*trees.Tree, only string) {
 	for _, t := range list {
-		_ = t.Release.Recheck(ctx) // the tree also does it at intervals
+		if only == "" || only == t.Config.Name {
+			_ = t.Release.Recheck(ctx) // the tree also does it at intervals
+		}
 	}
 }
 
@@ -124,7 +127,7 @@ func flush(ctx context.Context, log interface{ Barrier(context.Context) error },
 		return err
 	}
 	open, _ := set.Ready(ctx, names) // this node need not have all of them
-	recheck(ctx, open)
+	recheck(ctx, open, "")
 	for _, t := range open {
 		if t.Release.Deployment() == nil && trees.GateObstacle(t.Release) == nil {
 			failed = errors.Join(failed, t.Syncer.Flush(ctx))

@@ -38,6 +38,7 @@ func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitR
 			paths, req.Paths = append(paths, p), append(req.Paths, []byte(p))
 		}
 	}
+	req.Recheck = req.GetRecheck() && needHooks(paths)
 	w := &waiter{localService: s, req: req, command: lostedit.Command{
 		Node: string(s.cfg.Self), Begun: req.GetBegunNs(), Revision: s.cfg.Log.Revision(), Paths: paths, OnlyNew: req.GetOnlyNew(),
 	}}

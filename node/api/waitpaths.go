@@ -103,11 +103,10 @@ func appliedPaths(ctx context.Context, set *trees.Set, req *pb.AppliedRequest) (
 		}
 		return ofTree(set.FreshStates(ctx), req), nil
 	}
-	needsHooks := slices.ContainsFunc(paths, func(p manifest.Path) bool { return !tempname.IsChallenge(p) })
 	var st loop.Status
 	err = t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error {
 		err := t.Syncer.WaitPaths(ctx, paths, manifest.Revision(req.GetRevision()), false)
-		if err == nil && needsHooks {
+		if err == nil && needHooks(paths) {
 			err = t.Release.WaitFollowed(ctx, 0)
 		}
 		if err == nil {
@@ -120,11 +119,16 @@ func appliedPaths(ctx context.Context, set *trees.Set, req *pb.AppliedRequest) (
 	}
 	states := ofTree(set.FreshStates(ctx), req)
 	for _, state := range states {
-		if keepHoldsOf(state, st, paths); !needsHooks {
+		if keepHoldsOf(state, st, paths); !needHooks(paths) {
 			state.Failed, state.Hooks, state.Gateway = "", nil, nil
 		}
 	}
 	return states, nil
+}
+
+// needHooks reports whether a wait for some paths, or for all, is about more than ACME challenges.
+func needHooks(paths []manifest.Path) bool {
+	return len(paths) == 0 || slices.ContainsFunc(paths, func(p manifest.Path) bool { return !tempname.IsChallenge(p) })
 }
 
 // keepHoldsOf limits the state of a tree to the holds at, below or above some paths.

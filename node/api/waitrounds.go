@@ -42,6 +42,7 @@ type waiter struct {
 // rounds waits until ctx ends or the answer is final. It keeps a failure if the time does not suffice for another answer.
 func (w *waiter) rounds(asked, ctx context.Context) (*pb.WaitResponse, error) {
 	res, err := w.round(asked, ctx, manifest.Revision(w.req.GetRevision()))
+	w.req.Recheck = false
 	for met := time.Now(); err == nil && !res.GetEarly() && ctx.Err() == nil; {
 		next, again := w.nextRound(ctx, res, met)
 		if !again {

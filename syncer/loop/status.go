@@ -3,7 +3,6 @@ package loop
 import (
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -202,15 +201,19 @@ func (l *Loop) Unfinished(paths []manifest.Path) (found Trouble) {
 	if !l.mayAct() || l.root.phase != member {
 		return Trouble{paths[0], "the tree has not been compared with the cluster yet"}
 	}
+	named := pathSet{}
+	for _, p := range paths {
+		named.add(p)
+	}
 	if l.awaitsRecheck(l.works.mark + 1) {
 		for p := range l.refusals.seen {
-			if slices.Contains(paths, p) || slices.ContainsFunc(paths, p.Under) {
+			if manifest.AtOrUnderAny(p, named) {
 				return Trouble{p, "it is checked again"}
 			}
 		}
 	}
 	l.works.each(func(w *work) bool {
-		if slices.Contains(paths, w.path) || slices.ContainsFunc(paths, w.path.Under) && (w.count().awaited || w.news.pending > 0) {
+		if named.has(w.path) || manifest.UnderAny(w.path, named) && (w.count().awaited || w.news.pending > 0) {
 			found = Trouble{w.path, w.trouble.why}
 		}
 		return found.Path == ""
