@@ -12,12 +12,15 @@ import (
 // NodeState fills the fields that an older member does not send.
 func NodeState(s *pb.NodeState) {
 	s.Drained = s.GetDrained() || s.GetUnready() == "this node is drained: see `gatesync drain`"
-	for _, stuck := range s.GetStuck() {
-		s.Unwritable = s.GetUnwritable() || strings.HasPrefix(stuck, pair.Unwritable)
-	}
+	s.Unwritable = s.GetUnwritable() || Unwritable(s.GetStuck())
 	for _, t := range s.GetTrees() {
 		TreeState(t)
 	}
+}
+
+// Unwritable reports whether a member is stuck because of its data disk.
+func Unwritable(stuck []string) bool {
+	return slices.ContainsFunc(stuck, func(s string) bool { return strings.HasPrefix(s, pair.Unwritable) })
 }
 
 // TreeState fills HeldHalves. An older member describes an untried edit like a refused one, so HeldUntried stays 0.

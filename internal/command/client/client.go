@@ -9,8 +9,10 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/gatesync/gatesync/internal/oldernode"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport"
 )
 
 // Client is a connection to the daemon of this machine.
@@ -35,6 +37,10 @@ func readStatus(res *pb.StatusResponse, err error) (s status.Status, _ error) {
 	}
 	if err := json.Unmarshal(res.GetJson(), &s); err != nil {
 		return s, fmt.Errorf("the daemon's status cannot be read; if it has another version, restart it: %w", err)
+	}
+	for i, m := range s.Members { // an older daemon sends only the sentences
+		s.Members[i].TimedOut = m.TimedOut || transport.TimedOut(errors.New(m.Error))
+		s.Members[i].Unwritable = m.Unwritable || oldernode.Unwritable(m.Stuck)
 	}
 	return s, nil
 }
