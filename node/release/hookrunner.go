@@ -130,7 +130,7 @@ func (r *hookRunner) runCommand(ctx context.Context, hook gateway.Hook) Outcome 
 	command := r.cfg.Hooks.Apply
 	if hook == gateway.Health {
 		if command = r.cfg.Hooks.Health; config.IsURL(command) {
-			return get(platform.With(ctx, r.cfg.Host), command, r.cfg.Hooks.Limit())
+			return get(platform.With(ctx, r.cfg.Host), command, r.cfg.Hooks.Limit(), nil)
 		}
 	}
 	words, _ := config.CommandWords(command)                                                                       // validated

@@ -52,8 +52,8 @@ func (x *pemIndex) update(m *manifest.Manifest, content func(manifest.Digest) (i
 		case e.Digest == read:
 			x.halves[string(p)] = before[string(p)]
 		default:
-			if half, err := readHalf(e.Digest, content); err == nil {
-				x.paths[p], x.halves[string(p)] = e.Digest, half
+			if text, err := readAll(content(e.Digest)); err == nil {
+				x.paths[p], x.halves[string(p)] = e.Digest, gateway.ParseHalf(text)
 			} else { // the content may still be on its way
 				x.paths[p], x.stale = manifest.Digest{}, true
 			}
@@ -67,16 +67,6 @@ func linkedEntry(m *manifest.Manifest, p manifest.Path) manifest.Entry {
 		p = manifest.Path(path.Join(string(p.Dir()), m.Entry(p).LinkTarget()))
 	}
 	return m.Entry(p)
-}
-
-func readHalf(d manifest.Digest, content func(manifest.Digest) (io.ReadCloser, error)) (gateway.Half, error) {
-	blob, err := content(d)
-	if err != nil {
-		return gateway.Half{}, err
-	}
-	defer blob.Close()
-	text, err := io.ReadAll(blob)
-	return gateway.ParseHalf(text), err
 }
 
 // pairIndex has the keys and certificates of a tree, without and with its local edits.

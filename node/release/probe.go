@@ -112,7 +112,8 @@ func isStopped(r gateway.Record) bool {
 }
 
 // get asks a URL. Any status below 400 is a success. A redirect is an answer, and is not followed.
-func get(ctx context.Context, url string, limit time.Duration) (o Outcome) {
+// start gets the first bytes of the page.
+func get(ctx context.Context, url string, limit time.Duration, start []byte) (o Outcome) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	o.At = time.Now()
@@ -130,6 +131,7 @@ func get(ctx context.Context, url string, limit time.Duration) (o Outcome) {
 		o.Why = err.Error()
 		return o
 	}
+	_, _ = io.ReadFull(res.Body, start) // the page may be shorter
 	_ = res.Body.Close()
 	if o.OK = res.StatusCode < http.StatusBadRequest; !o.OK {
 		o.Why = url + " answers " + res.Status
@@ -164,17 +166,7 @@ func (r *hookRunner) reinstalled(ctx context.Context) bool {
 	if i < 0 || !r.purged.Load() {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.Hooks.Limit())
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, words[i], nil)
-	if err != nil {
-		return false
-	}
-	res, err := (&http.Transport{DisableKeepAlives: true, DialContext: r.cfg.Host.Dial}).RoundTrip(req)
-	if err != nil {
-		return false
-	}
-	start, err := io.ReadAll(io.LimitReader(res.Body, welcomeLimit))
-	_ = res.Body.Close() // it was only read
-	return err == nil && bytes.Contains(start, []byte(welcomeTitle))
+	start := make([]byte, welcomeLimit)
+	get(platform.With(ctx, r.cfg.Host), words[i], r.cfg.Hooks.Limit(), start)
+	return bytes.Contains(start, []byte(welcomeTitle))
 }
