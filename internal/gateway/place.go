@@ -74,7 +74,7 @@ func (p *Planner) rolloutWait(t *Tree) Wait {
 // orderLimit returns the newest revision up to upTo with which a tree does not overtake another one. If their commits
 // alternate, the main tree goes last, because it names the other's files. Edits of this disk and take-backs never wait.
 func (p *Planner) orderLimit(t, other *Tree, upTo manifest.Revision) manifest.Revision {
-	if upTo <= t.ordered || !other.Disk.Known || !other.moves() || !t.filled() { // a joiner must not take an older, empty state
+	if upTo <= t.ordered || !other.Disk.Known || !other.moves() || !t.filled() || t.Disk.Ahead { // these two need the newest state
 		return upTo
 	}
 	urgent := func(c manifest.Commit) bool { return c.TakesBack != 0 || p.isOwnEdit(c) }

@@ -156,3 +156,11 @@ func TestAnEditThatAnotherTreesReloadHasReadIsBlamed(t *testing.T) {
 		}
 	}
 }
+
+func TestATreeWithNewerFilesWaitsForNoOther(t *testing.T) {
+	p, _, shared := twoTrees(by("a", 1), by("a", 2))
+	shared.Disk.Ahead = true
+	if upTo, _ := p.Limit(shared); upTo != 9 {
+		t.Errorf("it takes up to %d", upTo)
+	}
+}

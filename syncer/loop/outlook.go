@@ -8,6 +8,7 @@ type Outlook struct {
 	// Stalled is true while the root is lost, or a committed change cannot be placed.
 	Stalled bool
 	Joiner  bool
+	Ahead   bool // files may be newer than the view, and wait for a later one
 	Notes   NotesVersion
 }
 
@@ -18,6 +19,7 @@ type NotesVersion struct{ sum *noteSum }
 func (l *Loop) Outlook() Outlook {
 	o, t := Outlook{Placement: l.Placement(), Settled: l.works.mark, Joiner: l.root.joiner()}, l.works.counted()
 	o.Stalled, o.Notes = l.root.lost() || o.BlockedAt > 0 || t.failing.len() > 0, NotesVersion{l.noteSum()}
+	o.Ahead = len(l.unconfirmed.kept) > 0
 	for since := range t.awaited {
 		o.Settled = min(o.Settled, since)
 	}
