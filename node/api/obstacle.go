@@ -68,12 +68,10 @@ func untilObstacle(ctx context.Context, find func(context.Context) *pb.Obstacle,
 // lostGracePeriod is how long a wait goes on after a tree has lost its directory. A failover takes less by default.
 const lostGracePeriod = 30 * time.Second
 
-func rootLost(t *pb.TreeState) bool { return t.GetUnfit() && t.GetHeld() > 0 }
-
 // firstObstacle returns what keeps one of a member's trees from a revision, or nil.
 func firstObstacle(states []*pb.TreeState, rev manifest.Revision) *pb.Obstacle {
 	for _, t := range states {
-		if rootLost(t) {
+		if trees.RootLost(t) {
 			return &pb.Obstacle{Why: "it is stuck: " + t.GetHeldWhat(), PatienceNs: int64(lostGracePeriod)}
 		}
 		if o := t.GetGateway().GetObstacle(); o != nil && o.GetRevision() <= uint64(rev) {

@@ -296,7 +296,7 @@ func (s *localService) waitOne(ctx context.Context, id cluster.NodeID, want *pb.
 
 func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
 	rev := manifest.Revision(want.GetRevision())
-	if slices.ContainsFunc(ofTree(s.treesOf(id), want), rootLost) {
+	if slices.ContainsFunc(ofTree(s.treesOf(id), want), trees.RootLost) {
 		return nil, errHeld
 	}
 	if id == s.cfg.Self && limited(want) {

@@ -168,7 +168,7 @@ func ofTree(states []*pb.TreeState, req *pb.AppliedRequest) []*pb.TreeState {
 // obstacleTo returns what keeps a member from answering a request, or nil. A file that cannot be placed keeps no other path back.
 func obstacleTo(states []*pb.TreeState, req *pb.AppliedRequest) *pb.Obstacle {
 	states = ofTree(states, req)
-	if len(req.GetPaths()) > 0 && !slices.ContainsFunc(states, func(t *pb.TreeState) bool { return t.GetStays() != "" || rootLost(t) }) {
+	if len(req.GetPaths()) > 0 && !slices.ContainsFunc(states, func(t *pb.TreeState) bool { return t.GetStays() != "" || trees.RootLost(t) }) {
 		return nil
 	}
 	return firstObstacle(states, manifest.Revision(req.GetRevision()))

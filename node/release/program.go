@@ -28,9 +28,6 @@ type Outcome struct {
 	Revision uint64 `json:"revision,omitempty"`
 }
 
-// text returns why a program failed, in one line.
-func (o Outcome) text() string { return gateway.Run{Why: o.Why, Output: o.Output}.Text() }
-
 // maxOutput is how much of a program's output is kept.
 const maxOutput = 4 << 10
 
@@ -142,5 +139,5 @@ func (o Outcome) refusal() string {
 	if errs, _ := splitOutput(o.Output); len(errs) > 0 {
 		return strings.Join(errs[:min(len(errs), gateway.MaxReasonLines)], "; ")
 	}
-	return o.text()
+	return gateway.Run{Why: o.Why, Output: o.Output}.Text()
 }

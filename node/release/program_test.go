@@ -38,8 +38,8 @@ func TestProgram(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o, err := sh(t, c.script).run(t.Context())
-			if err != nil || o.OK != c.ok || o.text() != c.text || o.At.IsZero() {
-				t.Errorf("%+v %q, %v", o, o.text(), err)
+			if err != nil || o.OK != c.ok || o.refusal() != c.text || o.At.IsZero() {
+				t.Errorf("%+v %q, %v", o, o.refusal(), err)
 			}
 		})
 	}

@@ -43,3 +43,6 @@ func GateObstacle(gate *release.Gate) *pb.Obstacle {
 	}
 	return &pb.Obstacle{Revision: uint64(rev), Why: why, PatienceNs: int64(decisionGracePeriod)}
 }
+
+// RootLost reports whether a tree lacks its directory.
+func RootLost(t *pb.TreeState) bool { return t.GetUnfit() && t.GetHeld() > 0 }

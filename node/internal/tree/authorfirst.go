@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/release"
+	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -24,7 +25,7 @@ func (p *parts) othersServe() bool {
 		i := slices.IndexFunc(states, func(t *pb.TreeState) bool { return t.GetName() == main })
 		switch {
 		case m.ID == n.File.Node || m.Witness:
-		case !alive || i >= 0 && states[i].GetGateway() == nil: // a tree that opens has no state yet
+		case !alive || i >= 0 && (states[i].GetGateway() == nil || trees.RootLost(states[i])): // no hook runs for such a tree
 			silent = true
 		case i < 0:
 		case states[i].GetGateway().GetFailure() != nil || states[i].GetFailed() != "":
