@@ -296,7 +296,7 @@ func TestPublishWhatACheckRefuses(t *testing.T) {
 		t.Errorf("revision %d was committed after %d", now, good)
 	}
 	a = c.nodes[0].ask("publish", "--from", from, "--timeout", "3s", ".")
-	late := checked.name + "  does not have the revision yet: the check of this node refuses the newest revision"
+	late := fmt.Sprintf("%s  does not have the revision yet: its check refuses revision %d", checked.name, good+1)
 	if a.code != 1 || !strings.Contains(a.stdout, late) || !strings.Contains(a.stderr, "is committed, but "+checked.name) {
 		t.Errorf("elsewhere: %+v, want %q", a, late)
 	}
