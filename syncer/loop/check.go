@@ -165,6 +165,9 @@ func (l *Loop) checkAnswered(ev Proposed, paths []manifest.Path) {
 	case ev.Unchecked == "":
 		// The refusal has ended. If the batch was not committed, its paths go on like other edits.
 		for _, p := range paths {
+			if r.approved.has(p) && l.rulings[p] == 0 {
+				l.rulings[p] = Approve
+			}
 			if _, refused := r.seen[p]; refused {
 				l.forget(p)
 			}
