@@ -131,7 +131,7 @@ func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool 
 	if !g.Alive {
 		return true
 	}
-	othersServe := slices.ContainsFunc(gateways, func(o Gateway) bool { return o.ID != g.ID && o.hooked && !o.failedBefore && o.Alive })
+	othersServe := g.bystander || slices.ContainsFunc(gateways, func(o Gateway) bool { return o.ID != g.ID && o.serves() })
 	tries := func(o Gateway) bool {
 		return r.UpTo(o.ID) > r.Base && o.canTry() && (!t.seen[o.ID].drained || o.Failed == "")
 	}
@@ -144,9 +144,9 @@ func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool 
 }
 
 // canTry reports whether the health of a gateway will say something about a change.
-func (g Gateway) canTry() bool {
-	return g.Alive && g.hooked && !g.failedBefore && (!g.Held && g.Waits == "" || g.Failed != "")
-}
+func (g Gateway) canTry() bool { return g.serves() && (!g.Held && g.Waits == "" || g.Failed != "") }
+
+func (g Gateway) serves() bool { return g.Alive && g.hooked && !g.failedBefore }
 
 // trouble says why a gateway does not vouch for a change, and how long that may last. It returns "" if it still may.
 func (g Gateway) trouble() (why string, grace time.Duration) {

@@ -30,6 +30,7 @@ type Gateways struct {
 // stays among them when it is held, stops or no longer reports the tree, so that no other member
 // takes its place. A member counts as silent from since on at the earliest.
 func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Gateway) {
+	bystander := false
 	for _, m := range g.Members() {
 		of := Gateway{ID: string(m.ID), Name: m.Name, Alive: true, Said: g.Now()}
 		var states []*pb.TreeState
@@ -51,7 +52,12 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 		case i < 0 && !m.Witness && r.UpTo(of.ID) > r.Base:
 			of.Alive = false
 			all = append(all, of)
+		default:
+			bystander = bystander || of.serves()
 		}
+	}
+	for i := range all {
+		all[i].bystander = bystander
 	}
 	return all
 }

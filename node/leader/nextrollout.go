@@ -42,6 +42,7 @@ type Gateway struct {
 	failedBefore bool // it has been failing since before the rollout
 	stopped      bool // its process does not run
 	drained      bool
+	bystander    bool // a member that takes no part now serves, and gets the change later
 }
 
 // RolloutStep is a decision about a rollout. Action is 0 if there is nothing to do.
