@@ -115,7 +115,7 @@ func (g *Gate) writtenIn(edits []manifest.Change) (first, last time.Time) {
 					return nil, unix.ENOENT
 				}
 			}
-			times = append(times, time.Unix(st.Ctim.Unix()))
+			times = append(times, time.Unix(0, g.cfg.Host.ChangeTime(st.Ctim.Nano())))
 		}
 		return times, nil
 	}, nil)

@@ -178,14 +178,6 @@ func hookStarter(cfg Config) starter {
 	}
 }
 
-// placerOf adapts a Syncer for the hooks.
-func (g *Gate) placerOf(s Syncer) placer {
-	if d, ok := s.(placer); ok {
-		return d
-	}
-	return plainSyncer{g, s}
-}
-
 // plainSyncer serves a Syncer that has only the methods of that interface. It takes each released
 // revision for a change of the files.
 type plainSyncer struct {

@@ -134,7 +134,7 @@ func TestALoneHalfWaitsOnceAcrossRestarts(t *testing.T) {
 	cfg := Config{Log: log, Content: log.open, Path: dir, Hooks: config.Hooks{Apply: "true"}, Pairs: func() bool { return true }}
 	author, receiver := New(cfg), New(cfg)
 	delayed := func(g *Gate) bool {
-		g.ctx, g.disk = t.Context(), g.placerOf(disk{})
+		g.ctx, g.disk = t.Context(), plainSyncer{g, disk{}}
 		g.noteObservation(g.observe())
 		g.driver.planner.Trees = []*gateway.Tree{&g.facts}
 		g.driver.planner.Decide(time.Now())

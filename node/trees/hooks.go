@@ -1,6 +1,7 @@
 package trees
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/gateway"
@@ -15,9 +16,7 @@ const maxHookLines = 5
 // gatewayState returns the state of a gateway without hooks, which has the files on the disk.
 func gatewayState(disk loop.Placement) *pb.GatewayState {
 	rev := uint64(disk.Revision)
-	state := &pb.GatewayState{Placed: rev, Loaded: rev, Healthy: rev, Held: uint64(disk.Held)}
-	state.Obstacle = DiskObstacle(disk)
-	return state
+	return &pb.GatewayState{Placed: rev, Loaded: rev, Healthy: rev, Held: uint64(disk.Held), Obstacle: DiskObstacle(disk)}
 }
 
 // addRelease adds the state of a tree's gate to the state of the tree.
@@ -28,9 +27,7 @@ func addRelease(state *pb.TreeState, gate *release.Gate) {
 	state.Stays, state.Failed = gate.Stays(), gate.Failed()
 	status := gate.Status()
 	state.Hooks = hookRuns(status)
-	if state.Gateway == nil {
-		state.Gateway = &pb.GatewayState{}
-	}
+	state.Gateway = cmp.Or(state.Gateway, &pb.GatewayState{})
 	g := state.GetGateway()
 	if gate.HasHooks() {
 		g.Placed, g.Loaded, g.Healthy, g.Waits = status.Placed, status.Loaded, status.Healthy, status.Waits
@@ -38,9 +35,7 @@ func addRelease(state *pb.TreeState, gate *release.Gate) {
 	if f := h.Failure; f.Lasts() {
 		g.Failure = &pb.GatewayFailure{Revision: uint64(f.Revision), ByChange: f.ByChange, Stopped: f.Process == gateway.Stopped}
 	}
-	if g.GetObstacle() == nil {
-		g.Obstacle = GateObstacle(gate)
-	}
+	g.Obstacle = cmp.Or(g.GetObstacle(), GateObstacle(gate))
 }
 
 // hookRuns returns how apply and health of a tree ended last.
