@@ -49,3 +49,15 @@ func TestFailureOfAHealthCheckThatBeganBeforeAnEdit(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAReloadWithoutEditsClearsTheirBlame(t *testing.T) {
+	for refused, want := range map[manifest.Path]bool{"": false, "typo.conf": true} {
+		now := time.Unix(1, 0)
+		k := New(Hooks{Apply: "reload", Health: "probe"}, Record{Failure: Failure{Since: now, ByEdit: true}})
+		k.begin(now, Apply, false)
+		k.Observe(now, loop.Placement{Known: true, Refused: refused})
+		if k.Finish(now, Run{OK: refused == ""}); k.Record().Failure.ByEdit != want {
+			t.Errorf("beside the refused edit %q, an edit is blamed: %v", refused, !want)
+		}
+	}
+}

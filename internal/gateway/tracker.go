@@ -269,7 +269,7 @@ func (t *Tracker) begin(now time.Time, hook Hook, onTrial bool) (Hook, time.Time
 		t.files, t.dueSince, command = r.Placed, time.Time{}, t.hooks.Apply
 		r.Dirty, r.Temporary = r.Dirty || t.disk.Changing, r.Temporary || t.disk.Temporary
 		failing := t.masked || r.Apply.Failed() || r.Health.Failed() || !r.FailingSince.IsZero()
-		t.readUnproven, r.Failure.ByEdit = t.unproven, r.Failure.ByEdit && t.unproven
+		t.readUnproven = t.unproven
 		t.masked = failing && onTrial && t.disk.Changing && max(r.Loaded.Revision, r.Ended().Revision) >= t.trialFrom
 	} else if onTrial {
 		t.failures = 0 // a rollout asks every second, which must not lengthen the retry delay after it
@@ -294,7 +294,9 @@ func (t *Tracker) finish(now time.Time, result *Run) {
 	if result != nil {
 		result.Files = t.files
 	}
-	t.running, t.lastEnd = "", now
+	if t.running, t.lastEnd = "", now; hook == Apply && !t.readUnproven && !t.unproven && t.disk.Refused == "" {
+		r.Failure.ByEdit = false
+	}
 	switch {
 	case hook == Apply && result.Failed() && (t.disk.Refused != "" || t.blocked != ""):
 		// The refused edit is the likely cause, so this says nothing about the committed files.
