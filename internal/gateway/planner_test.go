@@ -164,3 +164,14 @@ func TestATreeWithNewerFilesWaitsForNoOther(t *testing.T) {
 		t.Errorf("it takes up to %d", upTo)
 	}
 }
+
+func TestASecondOfferQueuesOnlyWhileTheTrialFails(t *testing.T) {
+	for _, fails := range []bool{false, true} {
+		p, main, _ := twoTrees(slices.Concat(by("me", 3), by("a", 5), by("me", 6)), nil)
+		main.Log.Rollout, main.Tracker.record.Failure.ByEdit = triedBy("me", 3, 0), fails
+		main.Log.Rollout.Newest, main.Log.Rollout.Rules.AuthorFirst = 6, true
+		if w, _ := p.Admit(main, &Offer{}); w.Lasts() == fails {
+			t.Errorf("the trial fails: %v; the offer waits for %q", fails, w)
+		}
+	}
+}

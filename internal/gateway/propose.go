@@ -123,12 +123,12 @@ func (t *Tree) pinsEdits() Wait {
 }
 
 // queues reports whether an offer is committed behind the trial of another node. It waits for one trial at most, and for none
-// if this gateway loads it anyway. Further edits gather on the disk, so the queue is no longer than the list of nodes.
+// if this gateway loads it anyway. Further edits gather on the disk, unless they may be why this node's trial fails.
 // An outdated offer would keep its paths from this node's trial until the end of the queue.
 func (p *Planner) queues(t *Tree, o *Offer) bool {
 	r := t.Log.Rollout
 	hasWaited := t.gaveWay || o.met != nil && r.Base > o.met.Base
-	return r.Rules.AuthorFirst && r.State == manifest.RolloutRunning && !p.isQueued(t) &&
+	return r.Rules.AuthorFirst && r.State == manifest.RolloutRunning && (!p.isQueued(t) || p.OnTrial(t) && p.brokenByEdit()) &&
 		(hasWaited || slices.ContainsFunc(p.Trees, p.OnTrial)) && !o.outdated(t.Log)
 }
 

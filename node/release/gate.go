@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -276,9 +277,7 @@ func (g *Gate) advance(ctx context.Context, again bool) {
 	if failed != nil && !again && same(failed, newest.Manifest) {
 		return
 	}
-	if from.Manifest == nil {
-		from.Manifest = manifest.New() // a cluster without files has nothing to check
-	}
+	from.Manifest = cmp.Or(from.Manifest, manifest.New()) // a cluster without files has nothing to check
 	if same(from.Manifest, newest.Manifest) || passed != nil && same(passed, newest.Manifest) || g.challengesSince(from.Revision) {
 		g.release(newest)
 		return
@@ -344,9 +343,7 @@ func (g *Gate) note(o Outcome, passed *manifest.Manifest) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.checked = &o
-	if passed != nil {
-		g.passed = passed
-	}
+	g.passed = cmp.Or(passed, g.passed)
 }
 
 // same reports whether two manifests have the same entries.
