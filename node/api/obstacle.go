@@ -33,10 +33,7 @@ type obstacleError struct{ why string }
 
 func (e *obstacleError) Error() string { return e.why }
 
-func isObstacle(err error) bool {
-	var o *obstacleError
-	return errors.As(err, &o)
-}
+func isObstacle(err error) bool { return errors.As(err, new(*obstacleError)) }
 
 // untilObstacle runs fn. If find reports an obstacle for longer than its grace period, it
 // cancels fn and returns an *obstacleError.

@@ -270,9 +270,7 @@ func (s *localService) treesOf(id cluster.NodeID) []*pb.TreeState {
 }
 
 func named(m cluster.Member, names []string) bool {
-	return slices.ContainsFunc(names, func(n string) bool {
-		return n == m.Name || n == string(m.ID)
-	})
+	return slices.Contains(names, m.Name) || slices.Contains(names, string(m.ID))
 }
 
 // waitOne waits until the hooks of a member have a result for a revision, and returns its trees as of

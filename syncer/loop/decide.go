@@ -62,6 +62,8 @@ func (l *Loop) decide(w *work) {
 		l.replaceBackup(w, f.sides)
 		return
 	}
+	// An edit must not keep its base pending, because its own commit may queue behind the trial of that base.
+	builtOn := verdict == manifest.Offer && w.news.pending > 0 && len(w.news.chain) > 0 && f.disk.IsLeaf() && l.isSameDisk(w)
 	if verdict == manifest.Materialize && l.outlivesDeletion(w, &f) {
 		l.offerAgain(w)
 		return
@@ -77,7 +79,8 @@ func (l *Loop) decide(w *work) {
 	if l.location.sharedAt(w.path) && l.handleSharedDifference(w, verdict, f.sides) {
 		return
 	}
-	if l.hadCommitted(w, f.sides) || verdict == manifest.Materialize && (l.ownCommitReverted(w, f.sides) || l.deletedKeptFile(w, &f)) {
+	if builtOn || l.hadCommitted(w, f.sides) ||
+		verdict == manifest.Materialize && (l.ownCommitReverted(w, f.sides) || l.deletedKeptFile(w, &f)) {
 		l.recordOwnCommit(w, f.committed)
 		return
 	}
@@ -181,8 +184,11 @@ func (l *Loop) awaitsRestore(w *work, a Ancestor) bool {
 // its records. But a file that was deleted in this run was there before.
 func (l *Loop) ownCommitReverted(w *work, s sides) bool {
 	deleted := w.seenPresent && w.obs.Result == Gone
-	sameDisk := !l.location.sharedAt(w.path) && !l.root.joiner() && !l.root.replaced
-	return sameDisk && l.rulings[w.path] != Restore && w.own(s.ancestor, s.committed) && (w.news.chain[0].sent || deleted)
+	return l.isSameDisk(w) && w.own(s.ancestor, s.committed) && (w.news.chain[0].sent || deleted)
+}
+
+func (l *Loop) isSameDisk(w *work) bool {
+	return !l.location.sharedAt(w.path) && !l.root.joiner() && !l.root.replaced && l.rulings[w.path] != Restore
 }
 
 // recordOwnCommit makes this node's own commit the ancestor, as its answer would have

@@ -201,10 +201,7 @@ func (l *Loop) Unfinished(paths []manifest.Path) (found Trouble) {
 	if !l.mayAct() || l.root.phase != member {
 		return Trouble{paths[0], "the tree has not been compared with the cluster yet"}
 	}
-	named := pathSet{}
-	for _, p := range paths {
-		named.add(p)
-	}
+	named := setOf(paths)
 	if l.awaitsRecheck(l.works.mark + 1) {
 		for p := range l.refusals.seen {
 			if manifest.AtOrUnderAny(p, named) {
