@@ -46,7 +46,7 @@ func Decide(now time.Time, s State, f Facts) (State, Verdict) {
 // ComparesGateways reports whether the node has a fault that counts only if a better gateway is ready.
 func (f Facts) ComparesGateways() bool {
 	return slices.ContainsFunc(f.Trees, func(t Tree) bool {
-		return t.Missing > 0 || t.LostEntries > 0 || t.LacksContent || !t.BrokenSince.IsZero()
+		return t.Missing > 0 || t.LostEntries > 0 || t.OwnFault || !t.BrokenSince.IsZero()
 	})
 }
 

@@ -26,7 +26,7 @@ func TestVoteWaitIsBoundedAndHappensOnce(t *testing.T) {
 
 func TestDecide(t *testing.T) {
 	noContent := func(f *ready.Facts) {
-		f.Trees[0] = ready.Tree{Name: "server", Applied: 5, Lacks: true, Stays: true, LacksContent: true, Behind: time.Hour}
+		f.Trees[0] = ready.Tree{Name: "server", Applied: 5, Lacks: true, Stays: true, OwnFault: true, Behind: time.Hour}
 	}
 	broken := func(f *ready.Facts) { f.Trees[0].BrokenSince = second(1) }
 	for name, c := range map[string]struct {

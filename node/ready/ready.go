@@ -63,9 +63,9 @@ type Tree struct {
 	// Stays is set if the tree keeps its files on purpose, because the settings refuse newer
 	// ones. If that made a gateway unready, one wrong file could take all of them off.
 	Stays bool
-	// LacksContent is set if the tree stays only because the files for its check cannot be fetched.
-	LacksContent bool
-	Applied      manifest.Revision
+	// OwnFault is set if the tree stays because its check lacks content, or since the start meets files from before a join or restore.
+	OwnFault bool
+	Applied  manifest.Revision
 	// BrokenSince is when a change of the tree made the gateway unhealthy, or zero.
 	BrokenSince time.Time
 	// Reached is set if the tree has had everything that a leader had committed, at any
@@ -114,7 +114,7 @@ func (f Facts) Reasons() (why []string) {
 		if f.AloneInPair && (t.Reached || !f.Told) {
 			t.Lacks, t.Starting = false, false // both would last until the other node returns
 		}
-		if t.LacksContent && slices.ContainsFunc(f.Gateways, t.olderThan) {
+		if t.OwnFault && slices.ContainsFunc(f.Gateways, t.olderThan) {
 			t.Stays = false
 		}
 		if !t.BrokenSince.IsZero() && slices.ContainsFunc(f.Gateways, t.healthyOn) {

@@ -16,6 +16,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 const (
@@ -130,7 +131,6 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 		rt := ready.Tree{Name: name, Lost: is.RootLost, Missing: is.Missing, Failing: len(is.Failing), Stays: a.tree.Release.Stays() != ""}
 		rt.Starting, rt.ImportHeldOn = is.Starting, r.importHolder(name)
 		waits := a.tree.Release.Waits()
-		rt.Applied, rt.LacksContent = is.Applied, waits.Has(gateway.ByContent) && !waits.Has(gateway.ByPin, gateway.ByDeployment)
 		h := a.tree.Release.Health()
 		if h.Broken {
 			rt.BrokenSince = h.Failure.Since
@@ -147,6 +147,9 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 		}
 		rt = r.History.Tree(rt, is.Applied, newest, now)
 		rt.Stays = rt.Stays && (rt.Reached || waits.Explain(is.Applied))
+		leftovers := len(is.Noted[loop.GuardJoiner])+len(is.Noted[loop.GuardRecords]) > 0
+		lacks := waits.Has(gateway.ByContent) || waits.Has(gateway.ByCheck) && leftovers && !rt.Reached
+		rt.Applied, rt.OwnFault = is.Applied, lacks && !waits.Has(gateway.ByPin, gateway.ByDeployment)
 		f.Trees = append(f.Trees, rt)
 	}
 	return f
