@@ -111,6 +111,8 @@ type Gate struct {
 	checked   *Outcome
 	hold      *Hold         // nil: the tree is not held
 	last      manifest.View // the newest one that a hold or a rollout allows, if the log is beyond it
+
+	refusedNewest bool // at some time since the tree was opened
 }
 
 // Refused describes the newest committed content that a tree's check refuses.
