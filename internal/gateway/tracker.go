@@ -206,7 +206,8 @@ func (t *Tracker) Next(now time.Time, onTrial bool) (run Hook, askAt time.Time) 
 func (t *Tracker) share(now time.Time, hook Hook, onTrial bool) {
 	_, applyDue := t.applyAt()
 	_, healthDue := t.healthAt(onTrial)
-	needed := hook == Apply && applyDue && t.hooks.Apply != "" || hook == Health && healthDue && t.hooks.Health != "" && !now.Before(t.switchAt)
+	needed := hook == Apply && applyDue && t.hooks.Apply != "" ||
+		hook == Health && healthDue && t.hooks.Health != "" && !now.Before(t.switchAt)
 	if t.running == "" && t.known && needed {
 		t.onTrial = onTrial
 		t.begin(now, hook, onTrial)

@@ -13,7 +13,8 @@ func TestAWaitFollowsLinksInItsTree(t *testing.T) {
 		m.Set(dir, manifest.Node{Entry: manifest.Entry{Kind: manifest.Dir}})
 	}
 	m.Set("available/shop", manifest.Node{Entry: manifest.Entry{Kind: manifest.File}})
-	for link, to := range map[manifest.Path]string{"enabled/shop": "../available/shop", "current": "available", "loop": "loop", "key": "none"} {
+	links := map[manifest.Path]string{"enabled/shop": "../available/shop", "current": "available", "loop": "loop", "key": "none"}
+	for link, to := range links {
 		m.Set(link, manifest.Node{Entry: manifest.Entry{Kind: manifest.Symlink, Target: to}})
 	}
 	shop := []manifest.Path{"available/shop"}

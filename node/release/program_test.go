@@ -100,7 +100,7 @@ func TestHealthByURL(t *testing.T) {
 	if o := get(context.Background(), s.URL+"/health", time.Minute, nil); !o.OK {
 		t.Errorf("%+v", o)
 	}
-	if o := get(context.Background(), s.URL+"/other", time.Minute, nil); o.OK || !strings.HasSuffix(o.Why, "/other answers 503 Service Unavailable") {
+	if o := get(t.Context(), s.URL+"/other", time.Minute, nil); o.OK || !strings.HasSuffix(o.Why, "/other answers 503 Service Unavailable") {
 		t.Errorf("%+v", o)
 	}
 	if o := get(context.Background(), s.URL+"/hangs", 50*time.Millisecond, nil); o.OK || !strings.Contains(o.Why, "deadline exceeded") {
