@@ -138,7 +138,7 @@ func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool 
 	othersTry := slices.ContainsFunc(gateways, func(o Gateway) bool { return o.ID != g.ID && tries(o) })
 	edited := slices.ContainsFunc(t.commits, func(c manifest.Commit) bool { return c.ID.Node == g.ID && fate.InPlace(c) })
 	if edited && !othersTry && othersServe || t.retries() {
-		return g.hooked
+		return g.hooked || !g.Healthy // a joiner may not have run a hook yet
 	}
 	return tries(g)
 }

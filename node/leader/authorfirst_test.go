@@ -19,6 +19,7 @@ func TestWhichGatewayDecidesARollout(t *testing.T) {
 		"stopped":  {hooked: true, Failed: "no pid", failedBefore: true, stopped: true},
 		"broken":   {hooked: true, Failed: "500", failedBefore: true},
 		"shields":  {hooked: true, Failed: "500", failedBefore: true, bystander: true},
+		"joiner":   {},
 		"drained":  {hooked: true, Failed: "no pid", drained: true},
 		"blocked":  {hooked: true, Held: true, Waits: "a refused edit"},
 	}
@@ -42,6 +43,7 @@ func TestWhichGatewayDecidesARollout(t *testing.T) {
 		{edit, "stopped", "broken", failureGracePeriod, machine.RolloutFinish},
 		{edit, "stopped", "stopped", 0, machine.RolloutFinish},
 		{edit, "shields", "stopped", failureGracePeriod, machine.RolloutReturn},
+		{edit, "joiner", "well", time.Second, 0},
 		{edit, "no hooks", "well", 0, machine.RolloutRelease},
 		{publish, "stopped", "well", 0, machine.RolloutRelease},
 		{publish, "drained", "well", 0, machine.RolloutRelease},
