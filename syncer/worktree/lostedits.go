@@ -110,6 +110,8 @@ func noteOverwritten(tx *sealed.Tx, step *loop.Step, now int64) error {
 	c := Conflict{Path: step.Path, Lost: disk, Winner: step.New.Revision, Time: now, Why: "another node's change was committed first"}
 	if step.Aside != nil {
 		c.Why = step.Aside.Why
+	} else if step.Repair {
+		c.Why = repair.SavedReadOnly
 	}
 	if was.Entry.IsLeaf() && (step.Aside != nil || disk.Absent() || disk.SameContent(was.Entry)) {
 		return putLostEdit(tx, c, lostedit.Conflict)
@@ -126,7 +128,7 @@ func putLostEdit(tx *sealed.Tx, c Conflict, kind lostedit.Kind) error {
 			return err
 		}
 		kind = lostedit.Found
-	case "join", "cluster_wins":
+	case "join", "cluster_wins", "write: never":
 		kind = lostedit.Found
 	}
 	e := lostedit.Edit{Path: c.Path, Entry: c.Lost, Kind: kind, By: c.Winner, Time: c.Time, Why: c.Why, Copy: c.ID}

@@ -17,7 +17,7 @@ type Kind uint8
 const (
 	Conflict  Kind = iota // the cluster's version has replaced it before its commit
 	TakenBack             // a rollout has failed
-	Found                 // the node found the file when it joined or started, so it may be no edit
+	Found                 // the node found the file when it joined or started, or its tree takes no edits
 	Duplicate             // another node has committed the same edit, so only a take-back loses it
 )
 
