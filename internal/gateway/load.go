@@ -36,7 +36,7 @@ func (p *Planner) nextHook(now time.Time, plan *Plan) Hook {
 		p.noteTrial(now, t)
 		p.noteApproval(t)
 		common = cmp.Or(common, t.suspension(), p.pairWait(now, t, plan), p.yields(now, t, plan))
-		unproven = unproven || t.Disk.Changing || t.Disk.Draft.Path != "" || t.Disk.Uncommitted != 0 || p.OnTrial(t)
+		unproven = unproven || t.Disk.Changing || t.Disk.Unfinished || t.Disk.Uncommitted != 0 || p.OnTrial(t)
 	}
 	common = cmp.Or(common, p.writer, p.startWait(now, plan))
 	var free []*Tree

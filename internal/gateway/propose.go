@@ -146,7 +146,7 @@ func (p *Planner) goesFirst(other, t *Tree, o *Offer) bool {
 		return slices.ContainsFunc(other.offers, func(theirs *Offer) bool { return isEarlier(other, theirs, t, o) })
 	case t.isMain():
 		untried := other.Disk.Uncommitted != 0 && !Obstacle(other.Disk.Placement).Lasts() && !p.otherObstacle(other).Lasts()
-		return unsettled || other.Disk.Draft.Path != "" || !other.Disk.Known || untried && !p.OnTrial(t)
+		return unsettled || other.Disk.Unfinished || !other.Disk.Known || untried && !p.OnTrial(t)
 	}
 	return unsettled && other.Disk.Known
 }
@@ -167,7 +167,7 @@ func (p *Planner) editWaits(t *Tree) (all []Wait) {
 	if t.hasPinnedEdits() {
 		all = append(all, t.pinsEdits())
 	}
-	if t.Disk.Draft.Path != "" {
+	if t.Disk.Unfinished {
 		all = append(all, p.writer)
 	}
 	for _, o := range t.offers {
@@ -180,7 +180,7 @@ func (p *Planner) editWaits(t *Tree) (all []Wait) {
 }
 
 func (t *Tree) hasPinnedEdits() bool {
-	return t.Pin.Cause == ByPin && (t.Disk.Changing || t.Disk.Draft.Path != "" || t.editedAt == t.Pin.From && t.Disk.HeldPaths > 0)
+	return t.Pin.Cause == ByPin && (t.Disk.Changing || t.Disk.Unfinished || t.editedAt == t.Pin.From && t.Disk.HeldPaths > 0)
 }
 
 // Untried says why the gateway cannot try some edits now. With rollout.author_first these are held, because an open rollout

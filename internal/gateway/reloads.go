@@ -53,6 +53,9 @@ func (p *Planner) noteWorkers(d draft) {
 		if t.read == nil && t.Disk.Known && r.Current() && !r.Dirty && !r.Temporary && !t.Disk.Changing && d.first == nil {
 			t.read = &count
 		}
+		if t.reading == (reading{}) { // it may have started or reloaded while the daemon was stopped
+			p.doubtTrial(t)
+		}
 	}
 }
 
@@ -67,12 +70,21 @@ func (p *Planner) noteReload(d draft) {
 			t.read = new(t.Disk.Touches.Count)
 		}
 		t.noteDraftRead(p.workers != 0 && t.Tracker.seenHealthy)
+		p.doubtTrial(t)
+	}
+}
+
+// doubtTrial keeps a loaded change from passing if the gateway may have read later edits, which can hide its harm.
+// The hooks run again when those edits are committed or gone.
+func (p *Planner) doubtTrial(t *Tree) {
+	if k := t.Tracker; p.goesAlone(t) && k.record.Loaded.Revision > t.Log.Rollout.Base && (t.Disk.Unfinished || t.Disk.Changing) {
+		k.record.Dirty, k.uncommittedUpTo = true, max(k.uncommittedUpTo, k.record.Loaded.Generation)
 	}
 }
 
 // noteDraftRead records that a reload may have read an unfinished edit. If the gateway ran, that edit is blamed for a new failure.
 func (t *Tree) noteDraftRead(ran bool) {
-	if k := t.Tracker; t.Disk.Draft.Path != "" {
+	if k := t.Tracker; t.Disk.Unfinished {
 		k.record.Dirty, k.editsRead = true, k.editsRead || ran && !k.record.Failure.Lasts()
 	}
 }

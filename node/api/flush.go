@@ -138,7 +138,7 @@ func flushDraft(ctx context.Context, t *trees.Tree) error {
 		return nil
 	}
 	for end := time.Now().Add(draftTimeout); time.Now().Before(end); {
-		if disk, err := t.Syncer.Outlook(ctx); err != nil || disk.Draft.Path == "" {
+		if disk, err := t.Syncer.Outlook(ctx); err != nil || !disk.Unfinished {
 			return cmp.Or(err, t.Syncer.Flush(ctx))
 		}
 		_ = wait.For(ctx, obstacleInterval) // the next question reports the end of ctx

@@ -18,6 +18,8 @@ const (
 	stopGracePeriod = 30 * time.Second
 	// writerGracePeriod is how long a trial waits for an unfinished edit, if another gateway can try the change.
 	writerGracePeriod = 3 * time.Second
+	// correctionGracePeriod replaces it if the gateway is healthy only with that edit, which may remove a harmful file.
+	correctionGracePeriod = time.Minute
 )
 
 // nextAuthorFirst returns the next step of a running rollout in which one gateway goes first. That gateway's
@@ -28,7 +30,7 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 	}
 	var upTo manifest.Revision
 	var blocked *Gateway
-	trying, delayed := false, false
+	trying, delayed, patience := false, false, writerGracePeriod
 	for _, n := range r.Nodes {
 		g := t.gateway(n.Node, gateways)
 		upTo = max(upTo, n.UpTo)
@@ -36,6 +38,8 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 		case g.abstains && !slices.ContainsFunc(t.commits, func(c manifest.Commit) bool { return !c.Approved }) && len(t.commits) > 0:
 			return RolloutStep{Action: machine.RolloutFinish}
 		case g.abstains, !t.decides(r, g, gateways):
+		case g.Healthy && g.awaitsWriter:
+			delayed, patience = true, correctionGracePeriod
 		case why == "" && g.awaitsWriter && g.firstFailed <= r.Base:
 			delayed = true
 		case why == "":
@@ -58,7 +62,7 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 		}
 	}
 	switch {
-	case delayed && !trying && now.Sub(t.delayedSince) >= writerGracePeriod &&
+	case delayed && !trying && now.Sub(t.delayedSince) >= patience &&
 		step.Action == machine.RolloutRelease && !t.gateway(step.Nodes[0], gateways).awaitsWriter:
 		return step
 	case trying, delayed:
