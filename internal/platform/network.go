@@ -5,7 +5,10 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
+
+	"github.com/vishvananda/netlink"
 )
 
 // Network has the TCP ports and the Unix sockets of a machine.
@@ -35,7 +38,7 @@ func (h Host) Dial(ctx context.Context, network, address string) (net.Conn, erro
 // ErrElsewhere means that no connection was made, because it would have left the machine.
 var ErrElsewhere = errors.New("this machine does not have that address")
 
-// DialOwn is Dial for the addresses that the machine has now.
+// DialOwn is Dial for the addresses that the machine or one of its containers has now.
 func (h Host) DialOwn(ctx context.Context, network, address string) (net.Conn, error) {
 	name, port, err := net.SplitHostPort(address)
 	if err != nil || !h.MayBeElsewhere(ctx, name) {
@@ -79,5 +82,31 @@ func (h Host) lacks(ip netip.Addr) bool {
 	return !slices.ContainsFunc(own, func(a net.Addr) bool {
 		network, ok := a.(*net.IPNet)
 		return ok && network.IP.Equal(ip.AsSlice())
+	}) && !inContainer(ip)
+}
+
+// inContainer reports whether an address is routed to a container of this machine.
+func inContainer(ip netip.Addr) bool {
+	routes, err := netlink.RouteGet(ip.AsSlice())
+	if err != nil || len(routes) == 0 || routes[0].Gw != nil {
+		return false
+	}
+	links, _ := netlink.LinkList() // without them, the address counts as another machine's
+	return slices.ContainsFunc(links, func(l netlink.Link) bool { return l.Attrs().Index == routes[0].LinkIndex && leadsInward(l, links) })
+}
+
+// Only its name tells the end of a veth pair that a container has from the end that its host has.
+var (
+	containerEnd = regexp.MustCompile(`^(eth|host)\d`)
+	hostEnd      = regexp.MustCompile(`^(ve-|(veth|cali|lxc)\w{6})`)
+)
+
+// leadsInward reports whether only containers are behind an interface. all has the machine's interfaces.
+func leadsInward(link netlink.Link, all []netlink.Link) bool {
+	if link.Type() != "bridge" {
+		return link.Type() == "veth" && hostEnd.MatchString(link.Attrs().Name)
+	}
+	return !slices.ContainsFunc(all, func(port netlink.Link) bool {
+		return port.Attrs().MasterIndex == link.Attrs().Index && (port.Type() != "veth" || containerEnd.MatchString(port.Attrs().Name))
 	})
 }
