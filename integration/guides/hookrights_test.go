@@ -31,7 +31,7 @@ systemd-run true >/dev/null 2>&1 && echo "forbidden: start units"
 echo "rights were tried"
 if [ $1 = check ]; then
   cat /var/lib/gatesync/node.json >/dev/null 2>&1 && echo "forbidden: read the data directory"
-  touch /var/log/new /run/new && nginx -t -q
+  touch /var/log/new /run/new && { said=$(nginx -t -q 2>&1) || { echo "$said" | grep unknown; false; }; }
 else
   touch /etc/nginx/new 2>/dev/null && echo "forbidden: write the tree"
   cat /etc/nginx/private/answer >/dev/null

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -70,8 +69,11 @@ func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (
 	if err != nil {
 		return sandbox.Result{}, err
 	}
+	if s.usesService() {
+		s.allowNamedWrites()
+	}
 	result, err := s.inView(ctx, run, output)
-	for err == nil && result.Exit != "" && s.usesService() && s.allowWrites(output.String()) {
+	for err == nil && result.Exit != "" && s.usesService() && s.allowWrites(findWrites(readOnlyError, output.String())) {
 		output.reset()
 		result, err = s.inView(ctx, run, output)
 	}
@@ -88,18 +90,28 @@ func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (
 
 func (s *checkStarter) usesService() bool { return s.service.Installed() && !s.cfg.Hooks.Privileged }
 
-// readOnlyError matches the call and the path with which nginx reports EROFS.
-var readOnlyError = regexp.MustCompile(`(\w+)\(\) (?:"|to unix:)(/[^"\n]*?)"? failed \(30: `)
+// allowNamedWrites begins the sandbox's writable directories with those that the files name, because a script may hide nginx's errors.
+func (s *checkStarter) allowNamedWrites() {
+	s.logs, s.scratch = nil, nil
+	s.references.update(s.checked, s.cfg.Content)
+	for _, file := range s.references.files {
+		s.allowWrites(file.writes)
+	}
+}
 
-// allowWrites notes the directories that nginx has found read-only in the sandbox, as when a script runs it.
-// It reports whether one of them is new.
-func (s *checkStarter) allowWrites(output string) (added bool) {
-	for _, match := range readOnlyError.FindAllStringSubmatch(output, -1) {
+// allowWrites makes the directories of some paths writable in the sandbox. It reports whether one of them is new.
+func (s *checkStarter) allowWrites(writes []write) (added bool) {
+	for _, w := range writes {
 		dirs := &s.scratch
-		if match[1] == "open" {
+		switch w.how {
+		case "open", "_log":
 			dirs = &s.logs
+		case "_temp_path", "_cache_path":
+			if _, err := os.Stat(w.path); err == nil { // nginx only creates it, and an overlay would hide the mounts beside it
+				continue
+			}
 		}
-		if dir := filepath.Dir(filepath.Clean(match[2])); !slices.Contains(*dirs, dir) {
+		if dir := filepath.Dir(w.path); !slices.Contains(*dirs, dir) {
 			*dirs, added = append(*dirs, dir), true
 		}
 	}

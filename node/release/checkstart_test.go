@@ -1,8 +1,10 @@
 package release
 
 import (
+	"io"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/hook/sandbox"
@@ -15,7 +17,7 @@ func TestNamesTree(t *testing.T) {
 		"include conf.d/*.conf; # was /etc/nginx/conf.d": false,
 		"include /etc/nginx-old/a;":                      false,
 	} {
-		if got := namesTree([]byte(text), "/etc/nginx"); got != want {
+		if got := referencesIn([]byte(text), "/etc/nginx").tree; got != want {
 			t.Errorf("%s: %t", text, got)
 		}
 	}
@@ -27,7 +29,7 @@ mkdir() "/b/cache/" failed (30: Read-only file system)
 bind() to unix:/c/socket failed (30: Read-only file system)
 open() "/d/x.log" failed (2: No such file or directory)`
 	var s checkStarter
-	first, second := s.allowWrites(output), s.allowWrites(output)
+	first, second := s.allowWrites(findWrites(readOnlyError, output)), s.allowWrites(findWrites(readOnlyError, output))
 	if !first || second || !slices.Equal(s.logs, []string{"/a"}) || !slices.Equal(s.scratch, []string{"/b", "/c"}) {
 		t.Errorf("%t, %t, %q, %q", first, second, s.logs, s.scratch)
 	}
@@ -67,5 +69,21 @@ func TestCheckThatCannotWorkInAUserNamespaceIsFound(t *testing.T) {
 		if got := effectOn(t.Context(), c, sandbox.Result{Exit: "exit status 1"}); got != want {
 			t.Errorf("%s: effect %d, want %d", script, got, want)
 		}
+	}
+}
+
+func TestSandboxCoversWhatTheFilesName(t *testing.T) {
+	text := `access_log /a/x.log main; error_log "/b/e.log"; access_log off; # error_log /old/e.log;
+pid /c/pid; listen unix:/d/socket; proxy_pass http://unix:/backend/socket; proxy_cache_path /missing/cache/ levels=1;
+proxy_temp_path ` + t.TempDir() + ";"
+	s := checkStarter{checked: manifest.New()}
+	s.cfg.Content = func(manifest.Digest) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(text)), nil }
+	s.checked.Set("a.conf", manifest.Node{Entry: manifest.Entry{Kind: manifest.File, Size: 1, Digest: manifest.DigestOf([]byte(text))}})
+	if s.allowNamedWrites(); !slices.Equal(s.logs, []string{"/a", "/b"}) || !slices.Equal(s.scratch, []string{"/c", "/d", "/missing"}) {
+		t.Errorf("%q, %q", s.logs, s.scratch)
+	}
+	s.checked = manifest.New()
+	if s.allowNamedWrites(); len(s.logs)+len(s.scratch) > 0 {
+		t.Errorf("without the file: %q, %q", s.logs, s.scratch)
 	}
 }

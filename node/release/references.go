@@ -1,8 +1,11 @@
 package release
 
 import (
-	"bytes"
 	"io"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -10,20 +13,25 @@ import (
 // maxConfigSize is the size above which a file is not taken for a gateway's configuration.
 const maxConfigSize = 1 << 20
 
-// references finds the files that have absolute paths into their own tree. It reads only the
+// references finds the absolute paths in a tree's files that matter to a check. It reads only the
 // files that have changed since the last update. One goroutine at a time uses it.
 type references struct {
 	path  string // of the tree
 	read  *manifest.Manifest
-	files map[manifest.Path]bool // only those that have any
+	files map[manifest.Path]fileReferences // only those that have any
+}
+
+type fileReferences struct {
+	tree   bool // the file names something in the tree by its absolute path
+	writes []write
 }
 
 func (r *references) update(m *manifest.Manifest, content func(manifest.Digest) (io.ReadCloser, error)) {
 	if r.read == nil {
-		r.read, r.files = manifest.New(), map[manifest.Path]bool{}
+		r.read, r.files = manifest.New(), map[manifest.Path]fileReferences{}
 	}
 	var changes []manifest.Change
-	known := map[manifest.Digest]bool{} // content that has only moved is not read again
+	known := map[manifest.Digest]fileReferences{} // content that has only moved is not read again
 	manifest.Diff(r.read, m, func(p manifest.Path, was, is manifest.Node) {
 		if was.Entry.HasContent() {
 			known[was.Entry.Digest] = r.files[p]
@@ -38,9 +46,9 @@ func (r *references) update(m *manifest.Manifest, content func(manifest.Digest) 
 		found, moved := known[c.New.Digest]
 		if !moved {
 			text, err := readAll(content(c.New.Digest))
-			found, complete = namesTree(text, r.path), complete && err == nil
+			found, complete = referencesIn(text, r.path), complete && err == nil
 		}
-		if found {
+		if found.tree || len(found.writes) > 0 {
 			r.files[c.Path] = found
 		}
 	}
@@ -57,22 +65,41 @@ func readAll(from io.ReadCloser, err error) ([]byte, error) {
 	return io.ReadAll(from)
 }
 
-// namesTree reports whether a text has an absolute path into a tree, outside of comments that begin with #.
-func namesTree(text []byte, tree string) bool {
-	for line := range bytes.Lines(text) {
-		if line, _, _ = bytes.Cut(line, []byte("#")); bytes.Contains(line, []byte(tree+"/")) {
-			return true
+// referencesIn leaves out comments that begin with #.
+func referencesIn(text []byte, tree string) (found fileReferences) {
+	for line := range strings.Lines(string(text)) {
+		line, _, _ = strings.Cut(line, "#")
+		found.tree = found.tree || strings.Contains(line, tree+"/")
+		has := func(word string) bool { return strings.Contains(line, word) }
+		if slices.ContainsFunc([]string{"_log", "_path", "pid", "lock_file", "unix:"}, has) { // much faster than the pattern
+			found.writes = append(found.writes, findWrites(writingDirective, line)...)
 		}
 	}
-	return false
+	return found
 }
 
 // firstToTree returns the first file that names the tree's own path, or "".
 func (r *references) firstToTree() (first manifest.Path) {
-	for p := range r.files {
-		if first == "" || p < first {
+	for p, f := range r.files {
+		if f.tree && (first == "" || p < first) {
 			first = p
 		}
 	}
 	return first
+}
+
+// write is a path that nginx writes during its test. how is the system call, or the end of the directive's name.
+type write struct{ how, path string }
+
+var (
+	writingDirective = regexp.MustCompile(`(_log|_temp_path|_cache_path|\bpid|\block_file|\blisten)\s+["']?(?:unix:)?(/[^\s;"']+)`)
+	// readOnlyError matches nginx's report of EROFS. It also names paths that are built in, or that an ignored file has.
+	readOnlyError = regexp.MustCompile(`(\w+)\(\) (?:"|to unix:)(/[^"\n]*?)"? failed \(30: `)
+)
+
+func findWrites(pattern *regexp.Regexp, text string) (writes []write) {
+	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+		writes = append(writes, write{match[1], filepath.Clean(match[2])})
+	}
+	return writes
 }
