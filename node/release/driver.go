@@ -31,6 +31,7 @@ const (
 type driver struct {
 	wake    wait.Signal
 	decided wait.Broadcast
+	workers workers.Observer // belongs to the goroutine
 
 	life longlock.Mutex // held while the goroutine starts or stops
 	stop func()
@@ -110,7 +111,7 @@ func (d *driver) step() time.Time {
 	}
 	var present workers.Generation
 	if main != nil && main.cfg.Hooks.AwaitsWriters() {
-		present = workers.Present(main.cfg.Host, main.cfg.Hooks.PIDFile)
+		present = d.workers.Present(main.cfg.Host, main.cfg.Hooks.PIDFile)
 	}
 	d.mu.Lock()
 	d.planner.Workers = gateway.Workers(present)

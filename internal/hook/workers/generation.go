@@ -16,19 +16,44 @@ const tick = 10 * time.Millisecond
 // Generation describes the workers that a master has started with one reading of its files. ID is 0 if none is visible.
 type Generation struct {
 	ID      int       // changes with each reload
-	Started time.Time // at the latest
+	Started time.Time // at the latest; zero if the workers may only replace crashed ones
 	Idle    bool      // no reload was under way at SeenAt
 	SeenAt  time.Time
 }
 
+// Observer follows the workers of one gateway. The zero value is ready. One goroutine at a time may use it.
+type Observer struct {
+	last      masterState
+	respawned map[id]bool // for each worker of the last look
+}
+
+// masterState is what a reload of nginx changes, and the replacement of a crashed worker does not.
+type masterState struct {
+	id
+	idle bool
+	logs string // a reload opens the new logs before it closes the old ones, so their descriptors differ
+}
+
+// note records which new workers have appeared without a sign of a reload. If no log is visible, several new workers are such a sign.
+func (o *Observer) note(master masterState, workers []process) {
+	unchanged := master == o.last && master.idle && (master.logs != "" || len(workers) == 1)
+	respawned := map[id]bool{}
+	for _, p := range workers {
+		was, known := o.respawned[p.id]
+		respawned[p.id] = was || !known && unchanged
+	}
+	o.last, o.respawned = master, respawned
+}
+
 // Present returns the generation of the nginx or HAProxy of a pid file.
-func Present(host platform.Host, pidFile string) Generation {
+func (o *Observer) Present(host platform.Host, pidFile string) Generation {
 	g := Generation{SeenAt: time.Now()}
 	master, alive := procFS(host.Proc()).readProcess(readPID(pidFile))
 	w := Watch{master: master, gateway: master.gateway()}
 	if !alive || w.gateway == "" {
 		return g
 	}
+	logs := master.logDescriptors()
 	idle := w.ready() && (w.gateway != nginx || master.handles(syscall.SIGHUP)) // before the workers, which are then at least as new
 	all := w.workers()
 	if len(all) == 0 {
@@ -40,6 +65,9 @@ func Present(host platform.Host, pidFile string) Generation {
 		first = all[len(all)-1] // its old workers stay
 	}
 	g.ID, g.Idle = first.pid, idle
+	if o.note(masterState{master.id, idle, logs}, all); w.gateway == nginx && o.respawned[first.id] {
+		return g
+	}
 	var seconds float64
 	uptime, _ := os.ReadFile(host.Proc() + "/uptime") // without it, the present is the latest time
 	g.Started = time.Now()

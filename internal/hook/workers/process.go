@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strconv"
@@ -113,4 +114,16 @@ func (p process) handles(signal syscall.Signal) bool {
 		return mask&(1<<(signal-1)) != 0
 	}
 	return has("SigCgt") && !has("SigBlk")
+}
+
+// logDescriptors returns the numbers of the files that the process has opened only for writing, or "" if they are hidden.
+func (p process) logDescriptors() string {
+	var numbers []string
+	entries, _ := os.ReadDir(fmt.Sprintf("%s/%d/fd", p.proc, p.pid)) // another user needs CAP_DAC_READ_SEARCH
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && info.Mode()&0o600 == 0o200 && e.Name() != "1" && e.Name() != "2" {
+			numbers = append(numbers, e.Name())
+		}
+	}
+	return strings.Join(numbers, " ")
 }

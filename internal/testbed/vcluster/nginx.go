@@ -104,7 +104,9 @@ func (g *Gateway) showProcesses() error {
 		return fmt.Sprintf("%d (nginx) S %d%s", pid, parent, strings.Repeat(" 0", 20))
 	}
 	write := g.writeProc
+	descriptors, log := filepath.Join(g.n.Machine.Proc, strconv.Itoa(master), "fd"), strconv.Itoa(3+g.loads)
 	return errors.Join(
+		os.RemoveAll(descriptors), os.MkdirAll(descriptors, 0o755), os.WriteFile(filepath.Join(descriptors, log), nil, 0o200),
 		write(master, "stat", stat(master, 1)), write(master, "cmdline", "nginx: master process nginx"),
 		write(worker, "stat", stat(worker, master)), write(worker, "cmdline", "nginx: worker process"),
 		write(master, fmt.Sprintf("task/%d/children", master), strconv.Itoa(worker)),
