@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -114,7 +113,8 @@ func (r *hookRunner) execute(ctx context.Context, plan gateway.Plan, gates []*Ga
 // needsReload reports whether the gateway has to read one of the paths that have changed since its last reload.
 func (r *hookRunner) needsReload(ctx context.Context, plans []gateway.TreePlan, gates []*Gate) bool {
 	var files []string
-	maySkip := r.cfg.Hooks.AwaitsWriters() && plainReload.MatchString(r.cfg.Hooks.Apply) && !strings.Contains(r.cfg.Hooks.Apply, "restart")
+	apply, _ := config.CommandWords(r.cfg.Hooks.Apply) // validated
+	maySkip := r.cfg.Hooks.AwaitsWriters() && workers.OnlyLoads(apply) && workers.IsReload(apply)
 	for i, g := range gates {
 		var listed *manifest.Ignore
 		if g.cfg.NoReload != nil {

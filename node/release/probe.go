@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -22,6 +21,7 @@ import (
 	"github.com/gatesync/gatesync/internal/hook/workers"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // This file finds out whether a failure belongs to new files, or to a gateway that is stopped or was failing before.
@@ -55,24 +55,22 @@ type probeState struct {
 	forgiven atomic.Bool
 	answered atomic.Pointer[string] // see setup.Sites.Answered; nil before the first probe
 
-	mu      longlock.Mutex // held during a probe
-	sites   *setup.Sites
-	last    moment
-	failure *gateway.Run // of the last probe, if the gateway ran
+	mu    longlock.Mutex // held during a probe
+	sites *setup.Sites
+	last  moment
 }
 
 // moment describes a gateway and all of its trees.
 type moment struct {
 	setup.Moment
 	placed, loaded uint64 // sums of generations
-	onTrial        bool
 }
 
 func (r *hookRunner) moment() moment {
 	m := moment{Moment: setup.Moment{Loaded: true, Settled: true, Purged: r.purged.Load()}}
-	if children := strings.Fields(r.ofMaster("task/PID/children")); len(children) > 0 {
-		m.Worker = children[len(children)-1]
-	}
+	m.Worker, _ = vfs.Pass(r.gate.mount, "read", func() (int, error) { // unknown if the pid file hangs
+		return new(workers.Observer).Present(r.cfg.Host, r.pidFile()).ID, nil
+	}, nil)
 	r.gate.mu.Lock()
 	defer r.gate.mu.Unlock()
 	readLogs(r.gate.driver.gates)
@@ -83,8 +81,7 @@ func (r *hookRunner) moment() moment {
 		edited := t.Disk.Changing || t.Disk.Refused != "" || t.Disk.Draft.Path != ""
 		begun := record.Loaded.Generation > 0 || t.SharedWith != "" // a connected tree may be empty
 		m.Loaded = m.Loaded && record.Loaded.Generation >= record.Placed.Generation && begun && !edited
-		m.onTrial = m.onTrial || planner.OnTrial(t)
-		m.Settled = m.Settled && m.Loaded && t.Disk.Uncommitted == 0 && t.Disk.Missing == 0 && !m.onTrial
+		m.Settled = m.Settled && m.Loaded && t.Disk.Uncommitted == 0 && t.Disk.Missing == 0 && !planner.OnTrial(t)
 	}
 	return m
 }
@@ -107,9 +104,9 @@ func (r *hookRunner) probe(ctx context.Context) gateway.Run {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.forgiven.Swap(false) {
-		p.sites, p.last, p.failure = setup.RememberSites(""), moment{}, nil
+		p.sites, p.last = setup.RememberSites(""), moment{}
 	}
-	at, ask := r.moment(), r.askHook
+	ask := r.askHook
 	if setup.SitesPIDFile(r.cfg.Hooks.Health) != "" {
 		ask = r.askSites
 	}
@@ -118,12 +115,7 @@ func (r *hookRunner) probe(ctx context.Context) gateway.Run {
 		o.OK, o.Why = false, errStopped.Error()
 	}
 	run := r.runOf(ctx, o)
-	if run.Unasked = unasked && o.OK; run.Unasked && p.failure != nil && at.loaded == p.last.loaded && at.onTrial {
-		run = *p.failure // a floating address leaves a gateway because it fails
-	}
-	if p.last, p.failure = at, nil; !run.OK && run.Process != gateway.Stopped {
-		p.failure = &run
-	}
+	run.Unasked = unasked && o.OK
 	return run
 }
 
@@ -135,11 +127,13 @@ func (r *hookRunner) askSites(ctx context.Context) (o Outcome, unasked bool) {
 	if p.sites == nil {
 		p.sites = setup.RememberSites(r.answered())
 	}
+	changed := before != p.last
+	p.last = before
 	conf, err := r.readConf()
 	if err == nil {
 		limited, cancel := context.WithTimeout(ctx, r.cfg.Hooks.Limit())
 		defer cancel()
-		if p.sites.Ask(limited, conf, before != p.last); before != r.moment() {
+		if p.sites.Ask(limited, conf, changed); before != r.moment() {
 			before.Moment = setup.Moment{Purged: before.Purged} // it is unknown which files have answered
 		}
 		err = cmp.Or(ctx.Err(), p.sites.Judge(time.Now(), before.Moment))

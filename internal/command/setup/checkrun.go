@@ -49,10 +49,17 @@ func (m Machine) AsGateway(ctx context.Context, c CheckRun, unitName, pidFile st
 		c = c.with(gatewayStart{args: c.Args[:1], env: start.env}) // the environment of a root process cannot be read
 	}
 	if gatewayOf(start.args) == "" && pidFile != "" {
-		content, _ := smallfile.Read(pidFile, smallfile.PID) // an unreadable file names no process
-		start = m.startOfProcess(submatch(`^\s*(\d+)`, string(content)))
+		start = m.startOfProcess(pidIn(pidFile))
 	}
 	return c.with(start)
+}
+
+// CommandLine returns how the process of a pid file was started, or nil.
+func (m Machine) CommandLine(pidFile string) []string { return m.startOfProcess(pidIn(pidFile)).args }
+
+func pidIn(file string) string {
+	content, _ := smallfile.Read(file, smallfile.PID) // an unreadable file names no process
+	return submatch(`^\s*(\d+)`, string(content))
 }
 
 // TestOfUnit returns a check's command line with the program and the options of a unit, or nil if the unit

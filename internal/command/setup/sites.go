@@ -72,7 +72,7 @@ type Sites struct {
 	all    map[site]*siteState
 	kind   string
 	round  int
-	proven string // the Worker of the last healthy probe with settled files
+	proven int // the Worker of the last healthy probe with settled files
 }
 
 type siteState struct {
@@ -81,7 +81,7 @@ type siteState struct {
 	round        int      // in which it was last asked
 	configured   bool     // the files on the disk have it
 	files        []string // of the last configuration that had it
-	firstWorker  string   // of the probe that has found it
+	firstWorker  int      // of the probe that has found it
 	loaded       bool     // the gateway knows it, so its answer is not that of a default server
 	answered     bool
 	established  bool // it has answered with settled files
@@ -91,10 +91,10 @@ type siteState struct {
 
 // Moment describes the gateway during a probe.
 type Moment struct {
-	Worker  string // changes with each reload; "" if unknown
-	Loaded  bool   // the gateway has the files that are on the disk
-	Settled bool   // these are also committed, and not on trial
-	Purged  bool   // the files were removed while the gateway was stopped
+	Worker  int  // changes with each reload; 0 if unknown
+	Loaded  bool // the gateway has the files that are on the disk
+	Settled bool // these are also committed, and not on trial
+	Purged  bool // the files were removed while the gateway was stopped
 }
 
 // RememberSites returns the Sites for a result of Answered.
@@ -192,7 +192,7 @@ func (m *Sites) Judge(now time.Time, at Moment) (err error) {
 
 func (m *Sites) learn(s *siteState, now time.Time, at Moment) {
 	s.firstWorker = cmp.Or(s.firstWorker, at.Worker)
-	s.loaded = s.loaded || at.Loaded || m.round == 1 && s.Host == "" || at.Worker != "" && at.Worker != s.firstWorker
+	s.loaded = s.loaded || at.Loaded || m.round == 1 && s.Host == "" || at.Worker != 0 && at.Worker != s.firstWorker
 	if !s.broken() || !s.answered {
 		s.answered = s.answered || s.loaded && s.serves() && s.round == m.round
 		s.outage, s.failingSince = false, time.Time{}
@@ -201,7 +201,7 @@ func (m *Sites) learn(s *siteState, now time.Time, at Moment) {
 	// nginx reads some files for each request, so an edit can cause its other errors without a reload.
 	byBackend := s.late || s.status == http.StatusBadGateway || s.status == http.StatusGatewayTimeout || m.kind == "haproxy" || at.Settled
 	if s.failingSince.IsZero() {
-		s.failingSince, s.outage = now, s.connected && byBackend && at.Worker != "" && at.Worker == m.proven
+		s.failingSince, s.outage = now, s.connected && byBackend && at.Worker != 0 && at.Worker == m.proven
 	}
 	long := now.Sub(s.failingSince) >= outageTime
 	othersServe := m.some(func(o *siteState) bool { return o.serves() && (s.outage || o.Server != s.Server || o.Host != s.Host) })

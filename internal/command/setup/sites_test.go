@@ -89,13 +89,13 @@ func TestOnlyAClearBreakFails(t *testing.T) {
 		"no listener on the standby":  {"a/192.0.2.1:80/200", "", "unasked"},
 	} {
 		m, now := RememberSites(""), time.Now()
-		verdictOf(t, m, c[0], c[0], now, Moment{Worker: "1", Loaded: true, Settled: true})
+		verdictOf(t, m, c[0], c[0], now, Moment{Worker: 1, Loaded: true, Settled: true})
 		restarted := RememberSites(m.Answered())
-		verdictOf(t, m, c[1], c[0], now, Moment{Worker: "1"})
-		if got := verdictOf(t, m, c[1], c[1], now, Moment{Worker: "2", Loaded: true}); got != c[2] {
+		verdictOf(t, m, c[1], c[0], now, Moment{Worker: 1})
+		if got := verdictOf(t, m, c[1], c[1], now, Moment{Worker: 2, Loaded: true}); got != c[2] {
 			t.Errorf("%s: %s, want %s", name, got, c[2])
 		}
-		if got := verdictOf(t, restarted, c[1], c[1], now, Moment{Worker: "2"}); (got == "fails") != (c[2] == "fails") {
+		if got := verdictOf(t, restarted, c[1], c[1], now, Moment{Worker: 2}); (got == "fails") != (c[2] == "fails") {
 			t.Errorf("%s, after a restart: %s, want %s", name, got, c[2])
 		}
 	}
@@ -104,9 +104,9 @@ func TestOnlyAClearBreakFails(t *testing.T) {
 func TestAnOutageHoldsNoEditForLong(t *testing.T) {
 	for up, want := range map[string]string{"a/80/200 b/80/200": "healthy healthy", "a/80/200": "fails unasked"} {
 		m, now, down := RememberSites(""), time.Now(), strings.Replace(up, "200", "502", 1)
-		verdictOf(t, m, up, up, now, Moment{Worker: "1", Loaded: true, Settled: true})
-		got := verdictOf(t, m, up, down, now, Moment{Worker: "1"})
-		if got += " " + verdictOf(t, m, up, down, now.Add(outageTime), Moment{Worker: "2"}); got != want {
+		verdictOf(t, m, up, up, now, Moment{Worker: 1, Loaded: true, Settled: true})
+		got := verdictOf(t, m, up, down, now, Moment{Worker: 1})
+		if got += " " + verdictOf(t, m, up, down, now.Add(outageTime), Moment{Worker: 2}); got != want {
 			t.Errorf("%s: %s, want %s", down, got, want)
 		}
 	}

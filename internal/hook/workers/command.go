@@ -13,11 +13,12 @@ import (
 
 // target is what a command says about the master that it reloads. The zero target is no master.
 type target struct {
-	gateway string // "" if the command does not say
-	pid     int
-	pidFile string
-	unit    string // of systemd
-	byName  bool   // it is the gateway's only master
+	gateway  string // "" if the command does not say
+	pid      int
+	pidFile  string
+	unit     string // of systemd
+	byName   bool   // it is the gateway's only master
+	compound bool   // a script runs further commands
 	// direct is true for `nginx -s reload`. The other fields are its options -c, -p and -g.
 	direct                   bool
 	conf, prefix, directives string
@@ -62,6 +63,10 @@ func parse(args []string) target {
 		if len(rest) == 2 && rest[1] == "reload" {
 			return unitTarget(rest[0])
 		}
+	case "$@": // the hook that --gateway writes for an HAProxy without a master
+		if file, ok := strings.CutPrefix(option(rest, "-sf"), pidFileMark); ok {
+			return target{gateway: haproxy, pidFile: file}
+		}
 	case "kill", "pkill", "killall":
 		return parseKill(rest)
 	}
@@ -77,6 +82,7 @@ func parseScript(script string) target {
 	for _, command := range commands {
 		if words, err := config.CommandWords(command); err == nil {
 			if t := parse(words); t != (target{}) {
+				t.compound = t.compound || command != script
 				return t
 			}
 		}

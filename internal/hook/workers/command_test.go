@@ -12,7 +12,7 @@ func TestParse(t *testing.T) {
 	for command, want := range map[string]target{
 		"nginx -s reload": {gateway: nginx, direct: true},
 		"sudo -n /usr/sbin/nginx -p /a -c b -s reload": {gateway: nginx, direct: true, conf: "b", prefix: "/a"},
-		"sh -c 'nginx -t && nginx -s reload'":          {gateway: nginx, direct: true},
+		"sh -c 'nginx -t && nginx -s reload'":          {gateway: nginx, direct: true, compound: true},
 		"systemctl reload haproxy.service":             {unit: haproxy, pidFile: "/run/haproxy.pid"},
 		"service edge reload":                          {unit: "edge"},
 		"kill -USR2 12":                                {gateway: haproxy, pid: 12},
@@ -40,6 +40,25 @@ func TestMissingMasterIsNotWatched(t *testing.T) {
 		}
 		if w := Begin(t.Context(), []string{"true"}, dir, file); w != nil {
 			t.Errorf("%q: %+v", text, w)
+		}
+	}
+}
+
+func TestWhatACommandDoes(t *testing.T) {
+	for command, want := range map[string]struct{ reload, onlyLoads bool }{
+		"/usr/sbin/nginx -p /a -s reload":                   {true, true},
+		"systemctl reload haproxy@a.service":                {true, true},
+		`sh -c 'kill -USR2 "$(cat "$0")"' /pid`:             {true, true},
+		`sh -c 'exec "$@" -sf $(cat "$0")' /pid haproxy -D`: {true, true},
+		"systemctl restart nginx":                           {false, true},
+		"systemctl reload edge":                             {true, false},
+		"pkill -HUP confd":                                  {true, false},
+		"sh -c 'render && nginx -s reload'":                 {true, false},
+		"script":                                            {},
+	} {
+		words, err := config.CommandWords(command)
+		if err != nil || IsReload(words) != want.reload || OnlyLoads(words) != want.onlyLoads {
+			t.Errorf("%s: %v; want %+v", command, err, want)
 		}
 	}
 }

@@ -3,7 +3,9 @@ package workers
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -80,4 +82,15 @@ func (o *Observer) Present(host platform.Host, pidFile string) Generation {
 // IsReload reports whether a command is known to reload a gateway without a restart.
 func IsReload(args []string) bool {
 	return parse(args) != target{} && !slices.Contains(args, "reload-or-restart") && !slices.Contains(args, "try-reload-or-restart")
+}
+
+var gatewayUnit = regexp.MustCompile(`^(nginx|openresty|haproxy)($|[.@])`)
+
+// OnlyLoads reports whether a command does nothing but reload or restart nginx or HAProxy. Any other one may read files itself.
+func OnlyLoads(args []string) bool {
+	if len(args) == 3 && strings.HasSuffix(args[0], "systemctl") { // with any verb
+		return gatewayUnit.MatchString(args[2])
+	}
+	t := parse(args)
+	return !t.compound && (t.direct || t.byName || t.pidFile != "" || gatewayUnit.MatchString(t.unit))
 }
