@@ -46,6 +46,7 @@ mkfifo /srv/pipe; echo 'include /srv/pipe;' >/etc/nginx/conf.d/typo.conf`)
 	t.Log("a unit that lists no test keeps the sandbox")
 	h.Must(t, checkHelpers+`sed -i '/^Environment=/d; /^RuntimeDirectory/d' /etc/systemd/system/gatesync-hooks@.service
 systemctl daemon-reload; systemctl restart gatesync; gatesync wait --timeout 2m
+(gatesync doctor || true) | grep 'runs in the sandbox'
 try '# valid'; refuses 'include /srv/seen/a;' 'No such file'`)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/doctor/probe"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 	"github.com/gatesync/gatesync/internal/standby"
@@ -40,7 +41,8 @@ func Run(ctx context.Context, cfg config.Config) (Report, error) {
 	}
 	checks := doctor.Examine(facts)
 	trees := &checks[slices.IndexFunc(checks, func(c doctor.Check) bool { return c.Name == "trees" })]
-	trees.Findings = slices.Concat(trees.Findings, fullPathPatterns(cfg), linkedFolders(cfg, facts.Trees), missingSafeguards(cfg))
+	trees.Findings = slices.Concat(trees.Findings, fullPathPatterns(cfg), linkedFolders(cfg, facts.Trees), missingSafeguards(cfg),
+		unlistedTests(cfg, hookservice.UnitFile))
 	if now != nil {
 		checks = append(checks, doctor.StatusCheck(diagnosis.Diagnose(*now, time.Now()), checks, now.Data.Path))
 	} else if found := unsafeSwitches(datadir.WithClusterRules(cfg)); len(found) > 0 {

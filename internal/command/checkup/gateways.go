@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/fsuser"
+	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/platform"
 
 	"github.com/gatesync/gatesync/config"
@@ -58,6 +59,21 @@ func missingSafeguards(cfg config.Config) []doctor.Finding {
 		What:   "this node lacks the settings that keep a mistake on one machine; adopt them when all nodes are upgraded",
 		Remedy: "`" + diagnosis.Localize(status.Finding{Command: "gatesync config set" + arguments}, cfg.DataDir).Command + "`",
 	}}
+}
+
+// unlistedTests names the gateways' own tests that run in the sandbox, because the hook service's unit is older than the settings.
+func unlistedTests(cfg config.Config, unitFile string) (found []doctor.Finding) {
+	unit, _ := os.ReadFile(unitFile) // missing without the service
+	tests := setup.GatewayTests(cfg.Trees)
+	for _, t := range cfg.Trees {
+		if test, ok := tests[t.Name]; ok && hookservice.Omits(string(unit), cfg.DataDir, t.Name, test) {
+			found = append(found, doctor.Finding{
+				Code: "doctor-trees", Severity: doctor.Note, Check: "trees", Subject: t.Name, Remedy: "`sudo gatesync up --service`",
+				What: "the check runs in the sandbox instead of like " + test.Unit + ", because gatesync's unit does not list it",
+			})
+		}
+	}
+	return found
 }
 
 // TryWrite writes, renames and removes a file under .gatesync in a directory, with the rights of this process.

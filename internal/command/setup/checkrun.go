@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
+	"github.com/gatesync/gatesync/internal/hook/hookservice"
 )
 
 // CheckRun is one run of a check hook, under the conditions that nginx or HAProxy has now.
@@ -199,4 +201,21 @@ func (c CheckRun) haproxyArgs(s gatewayStart) []string {
 		return c.Args
 	}
 	return args
+}
+
+// directivesOption matches nginx's -g, with which the settings could choose a module that root loads.
+var directivesOption = regexp.MustCompile(`^-[?hvVtTq]*g`)
+
+// GatewayTests returns the checks that are nginx or HAProxy itself, for the trees that may reload a unit.
+func GatewayTests(trees []config.Tree) map[string]hookservice.Test {
+	tests := map[string]hookservice.Test{}
+	for _, t := range trees {
+		check, _ := config.CommandWords(t.Hooks.Check) // validated
+		apply, _ := config.CommandWords(t.Hooks.Apply)
+		_, unit, reloads := strings.Cut(hookservice.ReloadOf(apply), " ")
+		if reloads && !t.Hooks.Privileged && !slices.ContainsFunc(check, directivesOption.MatchString) && gatewayOf(check) != "" {
+			tests[t.Name] = hookservice.Test{Unit: unit, Command: t.Hooks.Check}
+		}
+	}
+	return tests
 }

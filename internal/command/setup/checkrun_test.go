@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/gatesync/gatesync/config"
 )
 
 func TestCheckFollowsAGatewayThatWasStartedByHand(t *testing.T) {
@@ -16,6 +18,7 @@ func TestCheckFollowsAGatewayThatWasStartedByHand(t *testing.T) {
 		{haproxy, "haproxy -c -dr -f /copy/old", "OWN=1 haproxy -c -dr -f /copy/old"},
 		{haproxy, "script /copy", "OWN=1 script /copy"},
 		{"haproxy\x00-f\x00/other", "haproxy -c -f /copy/old", "OWN=1 haproxy -c -f /copy/old"},
+		{"nginx: master process nginx -g daemon off;", "nginx -t -g own;", "nginx -t -g own;"},
 		{"sleep\x001", "haproxy -c", "haproxy -c"},
 		{"nginx: master process nginx -g daemon off; -p / -c tree/new", "nginx -t -c /copy/old", "nginx -t -c /copy/new -p / -g daemon off;"},
 	} {
@@ -82,6 +85,18 @@ func TestTheUnitChoosesTheProgramOfItsTest(t *testing.T) {
 		args := m.TestOfUnit(CheckRun{Args: []string{"/tmp/nginx", "-t"}, Copy: "/tree"}, "LoadState=loaded\nExecStart={ argv[]="+start)
 		if got := strings.Join(args, " "); got != want {
 			t.Errorf("%q: %s", start, got)
+		}
+	}
+}
+
+func TestOnlyTheGatewaysPlainTestIsListed(t *testing.T) {
+	for check, want := range map[string]bool{
+		"nginx -t -q -c {dir}/nginx.conf": true, "nginx -t -c/etc/nginx/nginx.conf": true, "haproxy -c -f {dir}": true,
+		"nginx -t -g 'pid /a;'": false, "nginx -t '-gpid /a;'": false, "nginx -tg 'pid /a;'": false, "sh -c 'nginx -t'": false,
+	} {
+		tests := GatewayTests([]config.Tree{{Name: "a", Hooks: config.Hooks{Check: check, Apply: "systemctl reload edge"}}})
+		if test, listed := tests["a"]; listed != want || listed && (test.Unit != "edge.service" || test.Command != check) {
+			t.Errorf("%s: %v", check, tests)
 		}
 	}
 }

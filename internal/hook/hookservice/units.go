@@ -13,6 +13,9 @@ const Command = "hook-service"
 // RuntimeDir is a directory of the service that only root can open.
 const RuntimeDir = "/run/gatesync-hooks"
 
+// UnitFile is where the service is installed.
+const UnitFile = "/etc/systemd/system/gatesync-hooks@.service"
+
 // testVariable begins the variables that list the tests. After a downgrade, the program would refuse an unknown flag.
 const testVariable = "GATEWAY_TEST_"
 
@@ -133,6 +136,12 @@ func ListedTests(environ []string) map[string]Test {
 		}
 	}
 	return tests
+}
+
+// Omits reports whether the text of UnitFile serves a data directory, and does not list the test of a tree.
+func Omits(unit, dataDir, tree string, test Test) bool {
+	value := strings.TrimPrefix(quote("="+tree+" "+test.Unit+" "+test.Command), `"`)
+	return strings.Contains(unit, commandLine([]string{"--data-dir", dataDir})) && !strings.Contains(unit, value)
 }
 
 // commandLine writes the value of ExecStart.

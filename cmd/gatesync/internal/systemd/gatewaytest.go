@@ -22,20 +22,6 @@ import (
 	"github.com/gatesync/gatesync/internal/hook/sandbox"
 )
 
-// GatewayTests returns the checks that are nginx or HAProxy itself, for the trees that may reload a unit.
-func GatewayTests(trees []config.Tree) map[string]hookservice.Test {
-	tests := map[string]hookservice.Test{}
-	for _, t := range trees {
-		check, _ := config.CommandWords(t.Hooks.Check) // validated
-		apply, _ := config.CommandWords(t.Hooks.Apply)
-		_, unit, reloads := strings.Cut(hookservice.ReloadOf(apply), " ")
-		if reloads && !t.Hooks.Privileged && !slices.Contains(check, "-g") && (setup.CheckRun{Args: check}).RunsGateway() {
-			tests[t.Name] = hookservice.Test{Unit: unit, Command: t.Hooks.Check}
-		}
-	}
-	return tests
-}
-
 // Tester runs a gateway's test in a transient unit that has the settings of the gateway's unit. It needs root.
 type Tester struct {
 	DataDir string // hidden from the test
