@@ -4,12 +4,14 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"strconv"
 	"sync/atomic"
 	"testing"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 func TestASiteCountsUntilItIsForgiven(t *testing.T) {
@@ -42,5 +44,24 @@ func TestASiteCountsUntilItIsForgiven(t *testing.T) {
 	}
 	if r.forgive(); !r.probe(t.Context()).OK {
 		t.Error("the site still counts")
+	}
+}
+
+// oneAddress is the network of a machine that has only 192.0.2.1. It makes no connection.
+type oneAddress struct{ platform.Network }
+
+func (oneAddress) Owns(ip netip.Addr) bool { return ip.String() == "192.0.2.1" }
+
+func TestAHealthScriptWithAForeignURLCanOnlyFail(t *testing.T) {
+	for health, want := range map[string]struct{ ok, unasked bool }{
+		"true http://192.0.2.1/":       {ok: true},
+		"true http://192.0.2.2/":       {ok: true, unasked: true},
+		"false http://192.0.2.2/":      {},
+		"false curl http://192.0.2.2/": {ok: true, unasked: true}, // a mere request is not run
+	} {
+		cfg := Config{Path: t.TempDir(), Hooks: config.Hooks{Health: health}, Host: platform.Host{Network: oneAddress{}}}
+		if got := New(cfg).hooks.probe(t.Context()); got.OK != want.ok || got.Unasked != want.unasked {
+			t.Errorf("%s: %+v", health, got)
+		}
 	}
 }
