@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
@@ -73,15 +72,12 @@ func (p program) run(ctx context.Context) (Outcome, error) {
 	return o, nil
 }
 
-// tail is a writer that keeps only the last bytes.
+// tail is a writer that keeps only the last bytes. A starter makes one write at a time, and none after it has returned.
 type tail struct {
-	mu  sync.Mutex
 	buf []byte
 }
 
 func (t *tail) Write(b []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	t.buf = append(t.buf, b...)
 	if more := len(t.buf) - maxOutput; more > 0 {
 		t.buf = append(t.buf[:0], t.buf[more:]...)
@@ -90,15 +86,11 @@ func (t *tail) Write(b []byte) (int, error) {
 }
 
 func (t *tail) reset() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	t.buf = nil
 }
 
 // String returns the text with line breaks and without other control characters.
 func (t *tail) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if r < ' ' && r != '\n' && r != '\t' || r == 0x7f {
 			return -1
