@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +16,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/account"
 	"github.com/gatesync/gatesync/internal/fsuser"
-	"github.com/gatesync/gatesync/internal/platform"
+	"github.com/gatesync/gatesync/internal/hook/sandbox"
 )
 
 // commandTimeout bounds each program that is asked for facts.
@@ -67,27 +66,16 @@ func run(ctx context.Context, words ...string) (string, error) { return runWith(
 func runWith(ctx context.Context, env, words []string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	out, err := combinedOutput(ctx, env, words)
+	var out strings.Builder
+	result, err := sandbox.Run(ctx, sandbox.Command{Args: words, Env: env}, &out)
+	if result.Exit != "" {
+		err = errors.New(result.Exit)
+	}
 	if err != nil {
 		return "", fmt.Errorf("%s: %w: %s", filepath.Base(words[0]), err,
-			strings.ReplaceAll(strings.TrimSpace(string(out)), "\n", "; "))
+			strings.ReplaceAll(strings.TrimSpace(out.String()), "\n", "; "))
 	}
-	return string(out), nil
-}
-
-func combinedOutput(ctx context.Context, env, words []string) ([]byte, error) {
-	processes := platform.From(ctx).Processes
-	if processes == nil {
-		cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-		cmd.Env = env
-		return cmd.CombinedOutput()
-	}
-	var out bytes.Buffer
-	exit, err := platform.Program{Args: words, Output: &out}.Run(ctx, processes)
-	if exit != "" {
-		err = errors.New(exit)
-	}
-	return out.Bytes(), err
+	return out.String(), nil
 }
 
 // tryCheck runs a check on the live tree. It skips a unit with its own user, whose directories `nginx -t` would give away.
