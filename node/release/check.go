@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/longlock"
@@ -25,10 +27,10 @@ type checker struct {
 	program program
 	own     *setup.FileCheck // not nil: the program is gatesync, so it needs no process and no copy
 	starter *checkStarter
-	mount   *vfs.Gate     // for reads in the tree
-	turn    chan struct{} // has a token while no check runs
-	shown   unignored     // belongs to the check that runs
-	held    heldFiles     // likewise
+	mount   *vfs.Gate           // for reads in the tree
+	turn    *semaphore.Weighted // held while a check runs
+	shown   unignored           // belongs to the check that runs
+	held    heldFiles           // likewise
 
 	mu     longlock.Mutex // of copy
 	copy   *checkout.Copy
@@ -38,26 +40,18 @@ type checker struct {
 
 func newJudge(cfg Config) *checker {
 	words, _ := config.CommandWords(cfg.Hooks.Check) // validated
-	j := &checker{cfg: cfg, starter: newCheckStarter(cfg), turn: make(chan struct{}, 1)}
+	j := &checker{cfg: cfg, starter: newCheckStarter(cfg), turn: semaphore.NewWeighted(1)}
 	j.program = program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit(), start: j.starter.start}
 	j.local = localFiles{path: cfg.Path, original: j.starter.view.Original(), ignore: cfg.Ignore, linked: cfg.Linked}
 	j.mount, j.starter.cfg.Content = j.starter.mount, j.content
 	j.shown, j.own = newUnignored(cfg.Ignore), setup.OwnCheck(words, cfg.Copy)
-	j.turn <- struct{}{}
 	return j
 }
 
 // takeTurn waits until no other check runs. It reports false if ctx ends first.
-func (j *checker) takeTurn(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-j.turn:
-		return true
-	}
-}
+func (j *checker) takeTurn(ctx context.Context) bool { return j.turn.Acquire(ctx, 1) == nil }
 
-func (j *checker) endTurn() { j.turn <- struct{}{} }
+func (j *checker) endTurn() { j.turn.Release(1) }
 
 // try checks a tree that follows another one, with some held paths. With an error, nothing was judged.
 func (j *checker) try(ctx context.Context, from, m *manifest.Manifest, held heldPaths) (Outcome, error) {
