@@ -59,7 +59,7 @@ func ReadConf(t config.Tree, started []string) Conf {
 		c.addNginxWords(conf)
 	case "haproxy":
 		c.complete = c.complete && !slices.Contains(args, "--")
-		c.readHAProxy(t.Path, optionValues(args, "-f"))
+		c.sites = c.readHAProxy(t.Path, optionValues(args, "-f")).sites
 	}
 	return c
 }
@@ -93,7 +93,7 @@ func (c *Conf) addNginxWords(conf []directive) {
 	}
 }
 
-func (c *Conf) readHAProxy(dir string, paths []string) {
+func (c *Conf) readHAProxy(dir string, paths []string) haproxyConf {
 	if len(paths) == 0 {
 		paths = []string{dir, "conf.d"}
 	}
@@ -109,7 +109,7 @@ func (c *Conf) readHAProxy(dir string, paths []string) {
 		}
 	}
 	text := strings.Join(texts, "\n")
-	c.sites, c.certificates = parseHAProxy(text).sites, haproxyCertificates(text, dir)
+	c.certificates = haproxyCertificates(text, dir)
 	c.addHAProxyWords(text)
 	for _, list := range optionValues(c.words, "crt-list") {
 		for _, base := range c.bases {
@@ -122,6 +122,7 @@ func (c *Conf) readHAProxy(dir string, paths []string) {
 			c.patterns = append(c.patterns, strings.TrimSuffix(file, filepath.Ext(file))+"."+extra, file+"."+extra)
 		}
 	}
+	return parseHAProxy(text)
 }
 
 func (c *Conf) addHAProxyWords(text string) {

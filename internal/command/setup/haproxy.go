@@ -93,22 +93,10 @@ func parseHAProxy(text string) (conf haproxyConf) {
 	return conf
 }
 
-// haproxyFiles returns the files that HAProxy reads for an option -f, which may name a directory.
-func haproxyFiles(path string) []string {
-	if files, _ := filepath.Glob(filepath.Join(path, "*.cfg")); len(files) > 0 {
-		return files
-	}
-	return []string{path}
-}
-
-// haproxyText returns the configuration that a command line names.
-func haproxyText(args []string) (text string) {
-	for _, path := range optionValues(args, "-f") {
-		for _, file := range haproxyFiles(path) {
-			text += contentOf(file) + "\n"
-		}
-	}
-	return text
+// mainFile returns the first file that HAProxy reads. An option -f may name a directory.
+func mainFile(args []string) string {
+	path := cmp.Or(optionValues(args, "-f")...)
+	return append(glob(filepath.Join(path, "*.cfg")), path)[0]
 }
 
 // findHAProxy plans for the HAProxy whose configuration is in dir, or for the usual one.
@@ -126,7 +114,6 @@ func (m Machine) findHAProxy(ctx context.Context, dir string, o Options) (Plan, 
 	if dir == "" {
 		dirs = []string{"/etc/haproxy", "/usr/local/etc/haproxy"}
 	}
-	mainFile := func(args []string) string { return haproxyFiles(cmp.Or(optionValues(args, "-f")...))[0] }
 	within := func(dirs []string, args []string) bool {
 		return filepath.IsAbs(mainFile(args)) && exists(mainFile(args)) && slices.ContainsFunc(dirs, func(dir string) bool {
 			return isBelow(resolved(dir), resolved(mainFile(args)))
@@ -147,11 +134,11 @@ func (m Machine) findHAProxy(ctx context.Context, dir string, o Options) (Plan, 
 		return Plan{}, fmt.Errorf("%s has no haproxy.cfg: name its directory, like --gateway haproxy=/etc/haproxy", dirs[0])
 	}
 	f.args, f.dir = starts[i][1:], cmp.Or(dir, filepath.Dir(mainFile(starts[i])))
-	text := haproxyText(f.args)
-	f.conf = parseHAProxy(text)
+	conf := Conf{bases: []string{f.dir}}
+	f.conf = conf.readHAProxy(f.dir, optionValues(f.args, "-f"))
 	f.running = ProbePID(f.pidFile()) == nil
 	p := planHAProxy(f, o)
-	p.certificates = haproxyCertificates(text, f.dir)
+	p.certificates = conf.certificates
 	p.warnOfCheck(m.tryCheck(ctx, p.Trees[0], f.unit, o))
 	return p, nil
 }
