@@ -71,20 +71,17 @@ func findKey(file []byte, key string) (Config, keyRef, error) {
 	if err != nil {
 		return c, keyRef{}, err
 	}
-	refs, known := map[string]keyRef{}, []string{}
+	refs := map[string]keyRef{}
 	for _, l := range leaves(reflect.TypeFor[Config](), "", nil) {
-		refs[l.key], known = keyRef{l, -1}, append(known, l.key)
+		refs[l.key] = keyRef{l, -1}
 	}
 	for i, t := range c.Trees {
 		for _, l := range leaves(reflect.TypeFor[Tree](), "", nil) {
-			full := "trees." + t.Name + "." + l.key
-			refs[full], known = keyRef{l, i}, append(known, full)
+			refs["trees."+t.Name+"."+l.key] = keyRef{l, i}
 		}
 	}
-	if ref, ok := refs[key]; ok {
-		return c, ref, nil
-	}
-	return c, keyRef{}, &UnknownKeyError{Key: key, Nearest: nearest(key, known, "")}
+	_, err = LookUp(c.settings(nil), key)
+	return c, refs[key], err
 }
 
 // LookUp returns the setting with this key, or an *UnknownKeyError.
