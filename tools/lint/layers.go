@@ -37,6 +37,7 @@ var level = map[string]int{
 	"internal/policy/fate":          1,
 	"internal/policy/lostedit":      2,
 	"internal/policy/loss":          1,
+	"internal/base/await":           1,
 	"internal/base/periodic":        1,
 	"proto":                         1,
 	"vfs":                           1,

@@ -1,0 +1,78 @@
+package await
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/wait"
+)
+
+// Poll calls done at an interval, until it returns true or ctx ends.
+func Poll(ctx context.Context, interval time.Duration, done func() bool) error {
+	for !done() {
+		if err := wait.For(ctx, interval); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// PollWithin is like Poll, but also ends after a timeout.
+func PollWithin(ctx context.Context, timeout, interval time.Duration, done func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return Poll(ctx, interval, done)
+}
+
+// Success calls try at an interval, until it succeeds or ctx ends. The error wraps the last failure and that of ctx.
+func Success(ctx context.Context, interval time.Duration, try func() error) error {
+	for failure := try(); failure != nil; failure = try() {
+		if err := wait.For(ctx, interval); err != nil {
+			return fmt.Errorf("%w: %w", failure, err)
+		}
+	}
+	return nil
+}
+
+// Change calls done after each change, until it returns true or ctx ends.
+// next returns the channel of the next change. It is called before done, so that no change is missed.
+func Change(ctx context.Context, next func() <-chan struct{}, done func() bool) error {
+	for changed := next(); !done(); changed = next() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-changed:
+		}
+	}
+	return nil
+}
+
+// Watch is like Change, for a subscription that must be ended, such as that of the log.
+func Watch(ctx context.Context, watch func() (<-chan struct{}, func()), done func() bool) error {
+	changed, stop := watch()
+	defer stop()
+	return Change(ctx, func() <-chan struct{} { return changed }, done)
+}
+
+// IsClosed reports whether a channel that carries no values is closed.
+func IsClosed(ch <-chan struct{}) bool {
+	select {
+	case <-ch:
+		return true
+	default:
+		return false
+	}
+}
+
+// All calls fn for all items at the same time, and returns the results in the order of the items.
+func All[T, R any](items []T, fn func(T) R) []R {
+	results := make([]R, len(items))
+	var calls sync.WaitGroup
+	for i, item := range items {
+		calls.Go(func() { results[i] = fn(item) })
+	}
+	calls.Wait()
+	return results
+}
