@@ -7,6 +7,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/node/api"
@@ -16,7 +17,6 @@ import (
 	"github.com/gatesync/gatesync/node/opener"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // replication has the parts that bring files into the trees and the targets, and keep their content.
@@ -119,12 +119,7 @@ const currentPollInterval = 50 * time.Millisecond
 // current waits until this node knows what is committed, and every tree of its settings is
 // open.
 func (n *replication) current(ctx context.Context) error {
-	for !n.members.LogRead() || !n.trees.Complete() {
-		if err := wait.For(ctx, currentPollInterval); err != nil {
-			return err
-		}
-	}
-	return nil
+	return await.Poll(ctx, currentPollInterval, func() bool { return n.members.LogRead() && n.trees.Complete() })
 }
 
 // knowsTrees waits until this node can name the cluster's trees to joining nodes.
@@ -132,16 +127,7 @@ func (n *replication) knowsTrees(ctx context.Context) error {
 	if err := n.current(ctx); err != nil {
 		return err
 	}
-	ch, stop := n.log.Watch()
-	defer stop()
-	for len(n.log.Trees()) == 0 {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-ch:
-		}
-	}
-	return nil
+	return await.Watch(ctx, n.log.Watch, func() bool { return len(n.log.Trees()) > 0 })
 }
 
 // newCarrier returns the ways on which content reaches other members.

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/command/checkup"
 	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -87,13 +87,8 @@ func (n *servers) tryTree(ctx context.Context, name string) error {
 	})
 }
 
-func (n *servers) awaitLog(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, trialLogTimeout)
-	defer cancel()
-	for err == nil && !n.members.LogRead() {
-		err = wait.For(ctx, trialInterval)
-	}
-	return err
+func (n *servers) awaitLog(ctx context.Context) error {
+	return await.PollWithin(ctx, trialLogTimeout, trialInterval, n.members.LogRead)
 }
 
 // isEmpty reports whether the cluster has no file of a tree.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -367,17 +368,14 @@ func (d *Deployer) read(ctx context.Context, r *Record) (found reading, err erro
 
 // views waits until the log has the revision at which the deployment began.
 func (d *Deployer) views(ctx context.Context) (base, newest manifest.View, err error) {
-	ctx, cancel := context.WithTimeout(ctx, logTimeout)
-	defer cancel()
-	for {
-		base, newest, ok := d.gate().DeploymentViews()
-		if ok {
-			return base, newest, nil
-		}
-		if wait.For(ctx, pollInterval) != nil {
-			return base, newest, errors.New("this node's log does not have the revision at which the deployment began")
-		}
+	err = await.PollWithin(ctx, logTimeout, pollInterval, func() (ok bool) {
+		base, newest, ok = d.gate().DeploymentViews()
+		return ok
+	})
+	if err != nil {
+		err = errors.New("this node's log does not have the revision at which the deployment began")
 	}
+	return base, newest, err
 }
 
 // Abort puts the tree back, and returns the number of paths that it has changed for that. If id is
@@ -430,18 +428,15 @@ func (d *Deployer) lastEnding() ending {
 }
 
 // awaitEnd waits for the end of a deployment. If ctx ends first, the error says what is in the way.
-func (d *Deployer) awaitEnd(ctx context.Context, id string) (ending, error) {
-	for {
-		next := d.ended.Next()
-		if end := d.lastEnding(); end.ID == id {
-			return end, nil
-		}
-		select {
-		case <-next:
-		case <-ctx.Done():
-			d.mu.Lock()
-			defer d.mu.Unlock()
-			return ending{}, cmp.Or(d.obstacle, ctx.Err())
-		}
+func (d *Deployer) awaitEnd(ctx context.Context, id string) (end ending, err error) {
+	err = await.Change(ctx, d.ended.Next, func() bool {
+		end = d.lastEnding()
+		return end.ID == id
+	})
+	if err != nil {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return ending{}, cmp.Or(d.obstacle, err)
 	}
+	return end, nil
 }

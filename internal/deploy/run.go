@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -197,12 +197,8 @@ func (d *Deployer) stopWriters(ctx context.Context) error {
 	if err := atomicfile.Remove(d.cfg.LockFile); err != nil {
 		return err
 	}
-	for giveUp := time.Now().Add(writerTimeout); locked(lock) && time.Now().Before(giveUp); {
-		if err := wait.For(ctx, pollInterval); err != nil {
-			return err
-		}
-	}
-	return nil
+	giveUp := time.Now().Add(writerTimeout)
+	return await.Poll(ctx, pollInterval, func() bool { return !locked(lock) || !time.Now().Before(giveUp) })
 }
 
 // end releases the hold and lets the loop continue.

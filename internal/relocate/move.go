@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
@@ -274,11 +275,7 @@ func (mv *move) settle(ctx context.Context) {
 
 // poll waits until done returns true, at most for some time.
 func (mv *move) poll(ctx context.Context, limit time.Duration, done func() bool) {
-	for deadline := time.Now().Add(limit); !done() && time.Now().Before(deadline); {
-		if wait.For(ctx, pollInterval/5) != nil {
-			return
-		}
-	}
+	_ = await.PollWithin(ctx, limit, pollInterval/5, done)
 }
 
 // takeOver carries over what was written to the old directory after the last fill.

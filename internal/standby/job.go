@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/manifest"
@@ -58,12 +59,7 @@ func (g *Guard) stopJob() {
 // reapJob takes the result of a job that has ended.
 func (g *Guard) reapJob() {
 	j := g.job
-	if j == nil {
-		return
-	}
-	select {
-	case <-j.done:
-	default:
+	if j == nil || !await.IsClosed(j.done) {
 		return
 	}
 	g.stopJob()

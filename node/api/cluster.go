@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/manifest"
@@ -203,7 +204,7 @@ const manifestBatch = 500
 // Manifest streams a tree as committed.
 func (s *clusterService) Manifest(req *pb.ManifestRequest, stream grpc.ServerStreamingServer[pb.ManifestResponse]) error {
 	var view manifest.View
-	err := awaitLog(stream.Context(), s.cfg.Log.Watch, func() (known bool) {
+	err := await.Watch(stream.Context(), s.cfg.Log.Watch, func() (known bool) {
 		view, known = s.cfg.Log.View(req.GetTree())
 		return known && view.Revision >= manifest.Revision(req.GetMinRevision())
 	})

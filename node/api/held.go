@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
@@ -196,20 +198,14 @@ func awaitRestored(ctx context.Context, list []*trees.Tree) {
 
 // awaitFiles waits until a tree has its root, which may just be made anew, and all files that it may place.
 func awaitFiles(ctx context.Context, t *trees.Tree) error {
-	for {
-		next := t.Syncer.NextRound()
+	var failed error
+	err := await.Change(ctx, t.Syncer.NextRound, func() bool {
 		st, err := t.Syncer.Status(ctx)
-		if err != nil {
-			return err
-		}
-		if st.Loop.RootLost == "" {
-			break
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-next:
-		}
+		failed = err
+		return err != nil || st.Loop.RootLost == ""
+	})
+	if err := cmp.Or(failed, err); err != nil {
+		return err
 	}
 	if err := settleFinished(t)(ctx); err != nil {
 		return err

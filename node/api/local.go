@@ -146,20 +146,6 @@ func outcomeErr(out *pb.Outcome, err error) error {
 	return machine.OutcomeErr(out)
 }
 
-// awaitLog calls done now and after each change of the log, until it returns true or ctx ends.
-func awaitLog(ctx context.Context, watch func() (<-chan struct{}, func()), done func() bool) error {
-	changed, stop := watch()
-	defer stop()
-	for !done() {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-changed:
-		}
-	}
-	return nil
-}
-
 // explain turns a time-out without a quorum into the reason for it.
 func (s *localService) explain(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) && !s.cfg.Log.Quorum() || errors.Is(err, cluster.ErrNoQuorum) && s.cfg.Peers.Disowned() {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/internal/remote"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -69,7 +70,7 @@ func (s *localService) awaitRulesFormat(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	decided := func() bool { return s.cfg.Log.Format() >= machine.UnattendedFormat || s.whyNoRules() != "" }
-	if err := awaitLog(ctx, s.cfg.Log.Watch, decided); err != nil {
+	if err := await.Watch(ctx, s.cfg.Log.Watch, decided); err != nil {
 		return fmt.Errorf("the log has not moved to format %d yet; try again: %w", machine.UnattendedFormat, s.explain(err))
 	}
 	if why := s.whyNoRules(); why != "" {

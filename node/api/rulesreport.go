@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/manifest"
@@ -36,7 +37,7 @@ type Rules struct {
 
 // ReportRules answers a member, or a command on this node.
 func (r *Rules) ReportRules(ctx context.Context, req *pb.ReportRulesRequest) (*pb.RulesReport, error) {
-	if err := awaitLog(ctx, r.Log.Watch, func() bool { return r.Log.Rules().GetVersion() >= req.GetAwaitVersion() }); err != nil {
+	if err := await.Watch(ctx, r.Log.Watch, func() bool { return r.Log.Rules().GetVersion() >= req.GetAwaitVersion() }); err != nil {
 		return nil, fmt.Errorf("the rules have not reached it: %w", err)
 	}
 	current, err := r.apply(ctx, req)

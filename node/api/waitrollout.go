@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -25,7 +26,7 @@ func waitRollouts(ctx context.Context, log localLog, tree string, rev manifest.R
 	}
 	return untilObstacle(ctx, paused, func(ctx context.Context) (back error) {
 		var open *manifest.Rollout
-		err := awaitLog(ctx, log.Watch, func() bool {
+		err := await.Watch(ctx, log.Watch, func() bool {
 			known := log.Revision() >= rev // before the rollout, which begins with its revision
 			open, back = openRollout(log, tree, rev), takenBack(log, tree, rev)
 			return back != nil || known && open == nil

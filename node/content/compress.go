@@ -3,6 +3,7 @@ package content
 import (
 	"context"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -20,15 +21,9 @@ type FormatLog interface {
 // CompressLater makes the store compress small blobs as soon as this node cannot go back to
 // an older version anyway.
 func (b *Store) CompressLater(ctx context.Context, log FormatLog) error {
-	ch, stop := log.Watch()
-	defer stop()
-	for log.Format() < compressFormat || b.Compress() != nil { // it fails if the disk is full
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ch:
-		}
-	}
+	_ = await.Watch(ctx, log.Watch, func() bool {
+		defer pulse.Idle(ctx)
+		return log.Format() >= compressFormat && b.Compress() == nil // it fails if the disk is full
+	})
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
@@ -344,15 +345,8 @@ func (k *Keeper) CompleteTo() manifest.Revision { return manifest.Revision(k.who
 
 // WaitFor waits until everything up to rev is.
 func (k *Keeper) WaitFor(ctx context.Context, rev manifest.Revision) error {
-	for {
-		grown := k.grown.Next()
-		if k.CompleteTo() >= rev {
-			return nil
-		}
-		select {
-		case <-grown:
-		case <-ctx.Done():
-			return fmt.Errorf("the content of revision %d is not complete here: %w", rev, ctx.Err())
-		}
+	if err := await.Change(ctx, k.grown.Next, func() bool { return k.CompleteTo() >= rev }); err != nil {
+		return fmt.Errorf("the content of revision %d is not complete here: %w", rev, err)
 	}
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -94,16 +95,10 @@ func (p *Heartbeats) awaitOpenCall(ctx context.Context) {
 	parent, _ := p.cfg.Topology.Parent()
 	ctx, cancel := context.WithTimeout(ctx, maxAskDelay)
 	defer cancel()
-	for ctx.Err() == nil {
-		news := p.news.Next()
-		if h, _ := p.Last(parent); !h.calling {
-			return
-		}
-		select {
-		case <-news:
-		case <-ctx.Done():
-		}
-	}
+	_ = await.Change(ctx, p.news.Next, func() bool {
+		h, _ := p.Last(parent)
+		return !h.calling
+	})
 }
 
 // askForAll makes a member of Raft subscribe at the others. No node can call an observer, so that

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // rebuildPollInterval is how often a caller that waits checks whether a rebuild has ended.
@@ -23,15 +23,7 @@ func (r *Report) Diverged() error {
 
 // waitRebuilt waits until this node's state is the cluster's.
 func (r *Report) waitRebuilt(ctx context.Context) error {
-	for {
-		diverged := r.Diverged()
-		if diverged == nil {
-			return nil
-		}
-		if err := wait.For(ctx, rebuildPollInterval); err != nil {
-			return fmt.Errorf("%w: %w", diverged, err)
-		}
-	}
+	return await.Success(ctx, rebuildPollInterval, r.Diverged)
 }
 
 // divergenceStatus returns nil for a node whose state is the cluster's.

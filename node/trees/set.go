@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/release"
@@ -20,6 +21,7 @@ import (
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 	"github.com/gatesync/gatesync/work"
 )
 
@@ -77,7 +79,7 @@ func (t *Tree) Settle(ctx context.Context) error {
 func (t *Tree) Follow(ctx context.Context, fn func(context.Context, *Tree) error) error {
 	for ; ; t = t.next {
 		err := t.untilReplaced(ctx, fn)
-		if err == nil || ctx.Err() != nil || !t.Syncer.Closed() && !isClosed(t.replaced) {
+		if err == nil || ctx.Err() != nil || !t.Syncer.Closed() && !await.IsClosed(t.replaced) {
 			return err
 		}
 		select {
@@ -116,8 +118,8 @@ type Set struct {
 
 	mu       sync.RWMutex
 	wanted   []config.Tree
-	changed  chan struct{} // closed when wanted changes
-	begun    time.Time     // when the daemon started, or got another tree
+	changed  wait.Broadcast // sent when wanted changes
+	begun    time.Time      // when the daemon started, or got another tree
 	list     []*Tree
 	failures map[string]error // why a tree could not be opened
 	whole    chan struct{}    // closed while all wanted trees are open
@@ -125,7 +127,7 @@ type Set struct {
 
 // NewSet makes the Set for the trees of the settings.
 func NewSet(names []string, logger *slog.Logger) *Set {
-	s := &Set{logger: logger, changed: make(chan struct{}), failures: map[string]error{}, whole: make(chan struct{})}
+	s := &Set{logger: logger, failures: map[string]error{}, whole: make(chan struct{})}
 	s.told.states, s.told.failing = map[string]*pb.TreeState{}, map[string]string{}
 	wanted := make([]config.Tree, len(names))
 	for i, name := range names {
@@ -163,7 +165,7 @@ func (s *Set) All() []*Tree {
 }
 
 // Complete reports whether every tree of the settings is open.
-func (s *Set) Complete() bool { return isClosed(s.Opened()) }
+func (s *Set) Complete() bool { return await.IsClosed(s.Opened()) }
 
 // openTimeout is how long after the start of the daemon commands wait for trees that are not
 // open yet. Later, only a mount or a lost quorum keeps one closed.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // Want sets the trees that this node is to have, and takes all others out of the Set.
@@ -22,8 +23,8 @@ func (s *Set) Want(wanted []config.Tree) {
 		}
 	}
 	if !reflect.DeepEqual(s.wanted, wanted) {
-		close(s.changed)
-		s.wanted, s.changed = wanted, make(chan struct{})
+		s.wanted = wanted
+		s.changed.Send()
 	}
 	s.updateWhole()
 }
@@ -36,11 +37,7 @@ func (s *Set) Wanted() []config.Tree {
 }
 
 // Changed returns a channel that is closed at the next change of Wanted.
-func (s *Set) Changed() <-chan struct{} {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.changed
-}
+func (s *Set) Changed() <-chan struct{} { return s.changed.Next() }
 
 // Fail notes why a tree could not be opened, and takes its closed predecessor out of the Set.
 func (s *Set) Fail(name string, why error) {
@@ -69,7 +66,7 @@ func (s *Set) drop(name string) {
 
 // updateWhole closes or renews the channel of Opened. The caller holds mu.
 func (s *Set) updateWhole() {
-	switch complete, was := len(s.list) == len(s.wanted), isClosed(s.whole); {
+	switch complete, was := len(s.list) == len(s.wanted), await.IsClosed(s.whole); {
 	case complete && !was:
 		close(s.whole)
 	case !complete && was:
@@ -93,13 +90,4 @@ func (s *Set) openDeadline() time.Time {
 
 func has(trees []config.Tree, name string) bool {
 	return slices.ContainsFunc(trees, func(t config.Tree) bool { return t.Name == name })
-}
-
-func isClosed(ch <-chan struct{}) bool {
-	select {
-	case <-ch:
-		return true
-	default:
-		return false
-	}
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/internal/state/treestate"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // changeSettings makes an edit of the settings file, and has a running daemon apply it. An edit that
@@ -180,11 +180,7 @@ func (a *app) updateService(ctx context.Context, cfg config.Config, changed []st
 	// Wait until the restarted daemon can use the trees, or has had the time for it.
 	ctx, cancel := context.WithTimeout(ctx, openAfterRestart)
 	defer cancel()
-	for a.checkUsable(ctx, placed) != nil {
-		if wait.For(ctx, 100*time.Millisecond) != nil {
-			break
-		}
-	}
+	_ = await.Success(ctx, 100*time.Millisecond, func() error { return a.checkUsable(ctx, placed) })
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -131,10 +132,8 @@ func awaitSilence(ctx context.Context, c pb.LocalClient) error {
 
 // awaitStop waits until no daemon holds the data directory.
 func (a *app) awaitStop(ctx context.Context) error {
-	for datadir.Dir(a.dataDir).LockHolder() != 0 {
-		if err := wait.For(ctx, 20*time.Millisecond); err != nil {
-			return fmt.Errorf("the daemon is still stopping: %w", err)
-		}
+	if err := await.Poll(ctx, 20*time.Millisecond, func() bool { return datadir.Dir(a.dataDir).LockHolder() == 0 }); err != nil {
+		return fmt.Errorf("the daemon is still stopping: %w", err)
 	}
 	return nil
 }

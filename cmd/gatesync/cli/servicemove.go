@@ -11,8 +11,8 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // allowMove gives the systemd service access to what a move needs, and restarts it if that is new.
@@ -49,8 +49,6 @@ func (a *app) allowMove(ctx context.Context, req *pb.MoveTreeRequest) error {
 	// The new daemon refuses a move until it has opened the tree. The move itself reports a lasting refusal.
 	ctx, cancel := context.WithTimeout(ctx, serviceStartTimeout)
 	defer cancel()
-	for try() != nil && wait.For(ctx, 200*time.Millisecond) == nil {
-		continue
-	}
+	_ = await.Success(ctx, 200*time.Millisecond, try)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -65,18 +66,14 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 // awaitFormat waits while the leader is about to raise the log to the format in which trees need no
 // marker file. Otherwise the first tree of a new cluster would have one for a moment.
 func (n *Node) awaitFormat(ctx context.Context) error {
-	changed, stop := n.Log.Watch()
-	defer stop()
+	waiting, cancel := context.WithTimeout(ctx, formatTimeout)
+	defer cancel()
 	older := func(m cluster.Member) bool { return m.Format < machine.UnattendedFormat }
-	timeout := time.After(formatTimeout)
-	for n.Log.Format() < machine.UnattendedFormat && !slices.ContainsFunc(n.Log.Members(), older) {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-timeout:
-			return nil
-		case <-changed:
-		}
+	decided := func() bool {
+		return n.Log.Format() >= machine.UnattendedFormat || slices.ContainsFunc(n.Log.Members(), older)
+	}
+	if await.Watch(waiting, n.Log.Watch, decided) != nil {
+		return ctx.Err() // nil after the timeout
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/relocate"
@@ -150,7 +151,7 @@ func (g *Group) Check(cfg config.Config) error {
 func (g *Group) Configure(cfg config.Config) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.all = slices.DeleteFunc(g.all, func(p *parts) bool { return p.retired() && isClosed(p.owner.done) })
+	g.all = slices.DeleteFunc(g.all, func(p *parts) bool { return p.retired() && await.IsClosed(p.owner.done) })
 	g.node.Trees.Want(cfg.Trees)
 	for _, p := range g.all {
 		switch t, kept := find(cfg, p.name); {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/policy/setting"
 	"github.com/gatesync/gatesync/wait"
@@ -156,9 +157,9 @@ func (s *supervisor) await(ctx context.Context) error {
 		switch {
 		case reached && failure != nil:
 			return fmt.Errorf("cannot be opened: %w", failure)
-		case reached || isClosed(s.done) && s.leaving.Err() != nil:
+		case reached || await.IsClosed(s.done) && s.leaving.Err() != nil:
 			return nil
-		case isClosed(s.done):
+		case await.IsClosed(s.done):
 			return errors.New("gets the change at the next start, because the daemon is stopping")
 		case ctx.Err() != nil && !tried:
 			return errors.New("is not open yet: `gatesync status` says why")
@@ -408,13 +409,4 @@ func (s *supervisor) closeTree() error {
 	err := <-s.ran
 	s.ran = nil
 	return err
-}
-
-func isClosed(ch <-chan struct{}) bool {
-	select {
-	case <-ch:
-		return true
-	default:
-		return false
-	}
 }

@@ -16,12 +16,12 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/freeport"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/testkit/gen"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // demo is a cluster of real processes of this program.
@@ -234,15 +234,7 @@ func (d *demo) awaitFile(ctx context.Context, path string, want []byte, nodes ..
 func (d *demo) poll(ctx context.Context, interval time.Duration, ok func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	for {
-		err := ok()
-		if err == nil {
-			return nil
-		}
-		if wait.For(ctx, interval) != nil {
-			return fmt.Errorf("%w: %w", err, ctx.Err())
-		}
-	}
+	return await.Success(ctx, interval, ok)
 }
 
 func (d *demo) printf(format string, args ...any) { fmt.Fprintf(d.options.Out, format+"\n", args...) }
