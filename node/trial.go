@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/command/checkup"
 	"github.com/gatesync/gatesync/node/release"
@@ -31,12 +31,7 @@ var errUntried = errors.New("it could not be tried yet")
 // trial tries a write and the check in each tree, with the daemon's rights. It commits nothing.
 func (n *servers) trial(ctx context.Context) *pb.DoctorResponse {
 	wanted := n.trees.Wanted()
-	results := make([]error, len(wanted))
-	var trials sync.WaitGroup
-	for i, t := range wanted {
-		trials.Go(func() { results[i] = n.tryTree(ctx, t.Name) })
-	}
-	trials.Wait()
+	results := await.All(wanted, func(t config.Tree) error { return n.tryTree(ctx, t.Name) })
 	res := &pb.DoctorResponse{}
 	for i, err := range results {
 		switch line := strings.ToValidUTF8(fmt.Sprintf("tree %s: %v", wanted[i].Name, err), "?"); {

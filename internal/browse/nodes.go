@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
@@ -76,15 +76,10 @@ func survey[T any](ctx context.Context, members []Member, only string, page int,
 	names = names[s.Paging.From:s.Paging.To]
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	answers := make([]Answer[T], len(names))
-	var asking sync.WaitGroup
-	for i, name := range names {
-		asking.Go(func() {
-			items, err := ask(ctx, name)
-			answers[i] = Answer[T]{Node: name, Items: items, Error: reason(err)}
-		})
-	}
-	asking.Wait()
+	answers := await.All(names, func(name string) Answer[T] {
+		items, err := ask(ctx, name)
+		return Answer[T]{Node: name, Items: items, Error: reason(err)}
+	})
 	s.Answers = slices.DeleteFunc(answers, func(a Answer[T]) bool { return len(a.Items) == 0 && a.Error == "" })
 	return s, nil
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/wait"
@@ -160,19 +161,13 @@ func (n *Notifier) pollAll(ctx context.Context, members []Member, req Request) [
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	req.Digest = n.snapshot().digest()
-	replies := make([]reply, len(members))
-	var g sync.WaitGroup
-	for i, m := range members {
-		replies[i].member = m
-		if m.Alive {
-			g.Go(func() {
-				a, err := n.poll(ctx, m, req)
-				replies[i] = reply{a, m, err == nil}
-			})
+	return await.All(members, func(m Member) reply {
+		if !m.Alive {
+			return reply{member: m}
 		}
-	}
-	g.Wait()
-	return replies
+		a, err := n.poll(ctx, m, req)
+		return reply{a, m, err == nil}
+	})
 }
 
 // poll asks one member, and makes both ledgers equal.

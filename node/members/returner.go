@@ -5,10 +5,10 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/node/peers"
@@ -128,19 +128,13 @@ func (r *Returner) probeAll(ctx context.Context) []probe {
 	addresses = slices.Compact(slices.Sorted(slices.Values(addresses)))
 	ctx, cancel := context.WithTimeout(ctx, peers.HelloTimeout)
 	defer cancel()
-	probes := make([]probe, len(addresses))
-	var dials sync.WaitGroup
-	for i, addr := range addresses {
-		dials.Go(func() {
-			conn, node, err := r.Server.DialAddr(ctx, addr)
-			if err == nil {
-				_ = conn.Close()
-			}
-			probes[i] = probe{addr, node, err}
-		})
-	}
-	dials.Wait()
-	return probes
+	return await.All(addresses, func(addr string) probe {
+		conn, node, err := r.Server.DialAddr(ctx, addr)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return probe{addr, node, err}
+	})
 }
 
 func (r *Returner) ask(ctx context.Context, addr string) (res *pb.ReturnResponse, err error) {

@@ -9,12 +9,12 @@ import (
 	"io/fs"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/peers"
@@ -195,12 +195,7 @@ func (s *Surveyed) Ask(ctx context.Context, nonces map[string]string) doctor.Clu
 	}
 	c.CertBegins, c.CertEnds = identity.Validity()
 	_, c.CAEnds = identity.Issuer()
-	c.Members = make([]doctor.Member, len(s.members))
-	var asks sync.WaitGroup
-	for i, m := range s.members {
-		asks.Go(func() { c.Members[i] = s.ask(ctx, identity, m, nonces) })
-	}
-	asks.Wait()
+	c.Members = await.All(s.members, func(m cluster.Member) doctor.Member { return s.ask(ctx, identity, m, nonces) })
 	slices.SortFunc(c.Members, func(a, b doctor.Member) int { return cmp.Compare(a.Name, b.Name) })
 	return c
 }

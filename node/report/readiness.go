@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/policy/repair"
@@ -81,18 +81,11 @@ func (a treeAnswer) hasFiles() bool {
 
 // askTrees asks all trees at once, so that a busy one leaves the others their time.
 func (r *Report) askTrees(ctx context.Context) []treeAnswer {
-	all := r.Trees.All()
-	answers := make([]treeAnswer, len(all))
-	var asking sync.WaitGroup
-	for i, t := range all {
-		asking.Go(func() {
-			t.Syncer.Worktree().Root().Glance()
-			st, err := t.Syncer.StatusOrLast(ctx)
-			answers[i] = treeAnswer{tree: t, status: st, err: err}
-		})
-	}
-	asking.Wait()
-	return answers
+	return await.All(r.Trees.All(), func(t *trees.Tree) treeAnswer {
+		t.Syncer.Worktree().Root().Glance()
+		st, err := t.Syncer.StatusOrLast(ctx)
+		return treeAnswer{tree: t, status: st, err: err}
+	})
 }
 
 func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -85,13 +85,8 @@ const cloneAdvice = "This machine seems to be a clone, so it does not connect.\n
 
 // clustersAt returns the id of the cluster at each address, or "" where none answers.
 func clustersAt(ctx context.Context, addresses []string) []string {
-	ids := make([]string, len(addresses))
-	var calls sync.WaitGroup
-	for i, address := range addresses {
-		calls.Go(func() {
-			ids[i], _ = transport.ClusterAt(ctx, address) // "" after an error
-		})
-	}
-	calls.Wait()
-	return ids
+	return await.All(addresses, func(address string) string {
+		id, _ := transport.ClusterAt(ctx, address) // "" after an error
+		return id
+	})
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/transport"
@@ -107,15 +108,12 @@ func (s *founder) called(host string) {
 // ask asks all other seats at once, and returns the seats with their answers.
 func (s *founder) ask(ctx context.Context, seats []seat, ballot string) []seat {
 	body, _ := json.Marshal(question{Run: s.run, Ballot: ballot}) // it has only strings
-	seats = slices.Clone(seats)
-	var wg sync.WaitGroup
-	for i := range seats {
-		if at := &seats[i]; !at.self {
-			wg.Go(func() { at.presence, at.answer, at.err = s.askOne(ctx, at.address, body) })
+	return await.All(seats, func(at seat) seat {
+		if !at.self {
+			at.presence, at.answer, at.err = s.askOne(ctx, at.address, body)
 		}
-	}
-	wg.Wait()
-	return seats
+		return at
+	})
 }
 
 func (s *founder) askOne(ctx context.Context, address string, question []byte) (presence, answer, error) {
