@@ -2,10 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
@@ -104,20 +104,15 @@ func (n *replication) checkDirectories(now, next config.Config) error {
 
 // announce keeps the facts about this node in the log. A node becomes a witness when its last tree is removed.
 func (n *storage) announce(ctx context.Context) error {
-	for {
-		changed, self := n.trees.Changed(), n.self()
-		round, cancel := context.WithCancel(ctx)
-		ended := make(chan error, 1)
-		go func() { ended <- (&peers.Announcer{Self: self, Log: n.clusterLog(), Logger: n.logger}).Run(round) }()
+	for ctx.Err() == nil {
+		changed := n.trees.Changed()
+		announcer := &peers.Announcer{Self: n.self(), Log: n.clusterLog(), Logger: n.logger}
+		stop := periodic.InBackground(ctx, func(ctx context.Context) { _ = announcer.Run(ctx) }) // it ends only with ctx
 		select {
-		case err := <-ended:
-			cancel()
-			return err
+		case <-ctx.Done():
 		case <-changed:
-			cancel()
-			if err := <-ended; err != nil && !errors.Is(err, context.Canceled) {
-				return err
-			}
 		}
+		stop()
 	}
+	return nil
 }

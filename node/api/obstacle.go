@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
@@ -39,10 +39,8 @@ func isObstacle(err error) bool { return errors.As(err, new(*obstacleError)) }
 // cancels fn and returns an *obstacleError.
 func untilObstacle(ctx context.Context, find func(context.Context) *pb.Obstacle, fn func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
 	defer cancel(nil)
-	watcher.Go(func() {
+	defer periodic.InBackground(ctx, func(ctx context.Context) {
 		var since time.Time
 		for wait.For(ctx, obstacleInterval) == nil {
 			switch o := find(ctx); {
@@ -54,7 +52,7 @@ func untilObstacle(ctx context.Context, find func(context.Context) *pb.Obstacle,
 				cancel(&obstacleError{o.GetWhy()})
 			}
 		}
-	})
+	})()
 	err := fn(ctx)
 	if cause := context.Cause(ctx); err != nil && !errors.Is(err, errSilent) && isObstacle(cause) {
 		return cause

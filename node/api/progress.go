@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"sync"
 
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/node/trees"
@@ -20,17 +19,11 @@ func progressOf(ctx context.Context) *pb.Progress {
 // sendProgress calls send every progressInterval with how far the job of a context is. The
 // caller has to call the returned function, which waits for the last send.
 func sendProgress(ctx context.Context, send func(*pb.Progress)) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var sending sync.WaitGroup
-	sending.Go(func() {
+	return periodic.InBackground(ctx, func(ctx context.Context) {
 		if wait.For(ctx, progressInterval) == nil { // a short job sends no progress
 			periodic.Every(ctx, progressInterval, func() { send(progressOf(ctx)) })
 		}
 	})
-	return func() {
-		cancel()
-		sending.Wait()
-	}
 }
 
 // planVerify says how much a verify will read.

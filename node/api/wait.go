@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/oldernode"
 	"github.com/gatesync/gatesync/internal/policy/lostedit"
 	"github.com/gatesync/gatesync/manifest"
@@ -323,16 +324,14 @@ func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, want *p
 // falls silent, because the connection to a frozen machine breaks much later.
 func (s *localService) askApplied(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
 	defer cancel()
-	watcher.Go(func() {
+	defer periodic.InBackground(ctx, func(ctx context.Context) {
 		for wait.For(ctx, obstacleInterval) == nil {
 			if !s.cfg.Peers.Alive(id) {
 				cancel()
 			}
 		}
-	})
+	})()
 	conn, err := s.cfg.Dial.Dial(ctx, id)
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", id, err)

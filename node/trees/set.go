@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/release"
@@ -95,16 +96,14 @@ func (t *Tree) Follow(ctx context.Context, fn func(context.Context, *Tree) error
 
 func (t *Tree) untilReplaced(ctx context.Context, fn func(context.Context, *Tree) error) error {
 	ctx, cancel := context.WithCancel(ctx)
-	var watching sync.WaitGroup
-	defer watching.Wait()
 	defer cancel()
-	watching.Go(func() {
+	defer periodic.InBackground(ctx, func(ctx context.Context) {
 		select {
 		case <-t.replaced:
 			cancel()
 		case <-ctx.Done():
 		}
-	})
+	})()
 	return fn(ctx, t)
 }
 
