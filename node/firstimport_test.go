@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -52,7 +53,7 @@ func TestRefusedFirstImport(t *testing.T) {
 			t.Errorf("a wrong path: %v, %v", res, err)
 		}
 		stream, err := c.Content(ctx, &pb.ContentRequest{Digest: make([]byte, 32), Held: true})
-		if err = client.Each(stream, err, func(*pb.ContentChunk) error { return nil }); !strings.Contains(fmt.Sprint(err), "does not hold") {
+		if err = pieces.Each(stream, err, func(*pb.ContentChunk) error { return nil }); !strings.Contains(fmt.Sprint(err), "does not hold") {
 			t.Errorf("content that is not held: %v", err)
 		}
 		held, changes, err := client.Client{LocalClient: c}.HeldChanges(ctx, c, client.Location{Tree: "server"})

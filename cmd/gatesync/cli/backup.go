@@ -16,8 +16,8 @@ import (
 	"github.com/gatesync/gatesync/backup"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -84,7 +84,7 @@ func (a *app) writeBackup(ctx context.Context, out io.Writer) error {
 		bar := a.newProgress("backup")
 		defer bar.end()
 		stream, err := c.Backup(ctx, &pb.BackupRequest{})
-		return client.Each(stream, err, func(m *pb.BackupChunk) error {
+		return pieces.Each(stream, err, func(m *pb.BackupChunk) error {
 			if m.GetProgress() != nil {
 				bar.show(m.GetProgress())
 			}

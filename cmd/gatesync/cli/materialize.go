@@ -14,8 +14,8 @@ import (
 
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/offline"
@@ -105,7 +105,7 @@ func (a *app) materialize(ctx context.Context, cfg config.Config, req *pb.Materi
 	m := &materialization{app: a, dir: dir, tree: req.GetTree(), bar: a.newProgress("materialize")}
 	err = a.withLocal(ctx, func(c pb.LocalClient) error {
 		stream, err := c.Materialize(ctx, req)
-		return client.Each(stream, err, m.take)
+		return pieces.Each(stream, err, m.take)
 	})
 	if notRunning(err) { // the data directory has the same
 		err = offline.Materialize(ctx, cfg, req, m.take)

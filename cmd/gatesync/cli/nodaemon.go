@@ -15,7 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/internal/state/treestate"
@@ -80,7 +80,7 @@ func (a *app) changeNode(ctx context.Context, fn nodeFunc) error {
 		_, _ = c.Held(ctx, &pb.HeldRequest{Look: true})
 		failed := fn(ctx, c)
 		stream, err := c.Resync(ctx, &pb.ResyncRequest{})
-		err = client.Each(stream, err, func(ev *pb.ResyncEvent) error {
+		err = pieces.Each(stream, err, func(ev *pb.ResyncEvent) error {
 			if why := ev.GetWaiting(); why != "" && !a.json {
 				fmt.Fprintln(a.Stderr, "still waiting:", why)
 			}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node"
@@ -113,7 +114,7 @@ func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, use nodeUse, r 
 				fmt.Fprintln(a.Stderr, notice)
 			}
 			stream, err := c.Resync(ctx, req)
-			if err := client.Each(stream, err, r.take); err != nil || !r.quiet || r.summary.GetConflicts() == 0 {
+			if err := pieces.Each(stream, err, r.take); err != nil || !r.quiet || r.summary.GetConflicts() == 0 {
 				return err
 			}
 			saved, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/command/client"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -37,7 +37,7 @@ quorum, because the cluster may have newer revisions.`,
 				r.bar = newProgress(io.Discard, "verify", a.json)
 			}
 			stream, err := c.Verify(ctx, &pb.VerifyRequest{Trees: on.trees})
-			err = client.Each(stream, err, r.take)
+			err = pieces.Each(stream, err, r.take)
 			r.bar.end()
 			if err != nil {
 				return err

@@ -1,6 +1,7 @@
 package pieces
 
 import (
+	"errors"
 	"io"
 	"slices"
 )
@@ -42,4 +43,18 @@ func (w Writer) Write(b []byte) (n int, err error) {
 		n += len(piece)
 	}
 	return n, nil
+}
+
+// Each calls fn for every message of a stream. err is the error of opening the stream.
+func Each[M any](stream interface{ Recv() (*M, error) }, err error, fn func(*M) error) error {
+	for err == nil {
+		var m *M
+		if m, err = stream.Recv(); errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			err = fn(m)
+		}
+	}
+	return err
 }

@@ -5,9 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-
-	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/internal/oldernode"
 	"github.com/gatesync/gatesync/node/status"
@@ -43,18 +40,4 @@ func readStatus(res *pb.StatusResponse, err error) (s status.Status, _ error) {
 		s.Members[i].Unwritable = m.Unwritable || oldernode.Unwritable(m.Stuck)
 	}
 	return s, nil
-}
-
-// Each calls fn for every message of a stream.
-func Each[M any](stream grpc.ServerStreamingClient[M], err error, fn func(*M) error) error {
-	for err == nil {
-		var m *M
-		if m, err = stream.Recv(); errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil {
-			err = fn(m)
-		}
-	}
-	return err
 }

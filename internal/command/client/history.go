@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
@@ -85,7 +86,7 @@ func (c Client) read(ctx context.Context, req *pb.ReadTreeRequest) (*manifest.Ma
 // Commits reads revisions, the newest first.
 func (c Client) Commits(ctx context.Context, req *pb.LogRequest, fn func(manifest.Commit) error) error {
 	stream, err := c.Log(ctx, req)
-	return Each(stream, err, func(m *pb.Commit) error {
+	return pieces.Each(stream, err, func(m *pb.Commit) error {
 		commit, err := proto.ToCommit(m)
 		if err != nil {
 			return err
@@ -161,7 +162,7 @@ func lostContent(lost []manifest.Committed, rev manifest.Revision) string {
 // CopyContent writes content that this node has.
 func (c Client) CopyContent(ctx context.Context, req *pb.ContentRequest, w io.Writer) error {
 	stream, err := c.Content(ctx, req)
-	return Each(stream, err, func(m *pb.ContentChunk) error {
+	return pieces.Each(stream, err, func(m *pb.ContentChunk) error {
 		_, err := w.Write(m.GetData())
 		return err
 	})

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
@@ -101,7 +102,7 @@ func readSide(ctx context.Context, daemon client.Client, e manifest.Entry, req *
 	defer cancel()
 	var content []byte
 	stream, err := daemon.Content(ctx, req)
-	err = client.Each(stream, err, func(m *pb.ContentChunk) error {
+	err = pieces.Each(stream, err, func(m *pb.ContentChunk) error {
 		if content = append(content, m.GetData()...); len(content) > maxComparedSize {
 			return fmt.Errorf("the content has more than %d bytes", maxComparedSize)
 		}
