@@ -4,9 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 
 	"github.com/gatesync/gatesync/internal/browse"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -58,22 +58,20 @@ func (c pageCluster) Why(ctx context.Context, tree string, p manifest.Path) (rep
 
 // Held implements browse.Source.
 func (c pageCluster) Held(ctx context.Context, node string) ([]*pb.HeldItem, error) {
-	client, err := c.node.router.Client(node)
+	daemon, err := c.node.router.Client(node)
 	if err != nil {
 		return nil, err
 	}
-	res, err := client.Held(ctx, &pb.HeldRequest{})
-	return res.GetItems(), err
+	return client.OverviewSource{LocalClient: daemon}.Held(ctx)
 }
 
 // Conflicts implements browse.Source.
 func (c pageCluster) Conflicts(ctx context.Context, node string) ([]*pb.Conflict, error) {
-	client, err := c.node.router.Client(node)
+	daemon, err := c.node.router.Client(node)
 	if err != nil {
 		return nil, err
 	}
-	res, err := client.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
-	return res.GetConflicts(), err
+	return client.OverviewSource{LocalClient: daemon}.Conflicts(ctx)
 }
 
 // Content implements browse.Source. It fetches content that this node lacks.
@@ -99,25 +97,9 @@ func (c pageCluster) HeldContent(ctx context.Context, node string, e manifest.En
 }
 
 func (c pageCluster) read(ctx context.Context, node string, req *pb.ContentRequest) (content []byte, err error) {
-	client, err := c.node.router.Client(node)
+	daemon, err := c.node.router.Client(node)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := client.Content(ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	for len(content) <= browse.MaxContent {
-		chunk, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return content, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		content = append(content, chunk.GetData()...)
-	}
-	return nil, errors.New("it is too large")
+	return client.ReadContent(ctx, daemon, req, browse.MaxContent)
 }

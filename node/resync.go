@@ -2,11 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
-	"io"
 	"log/slog"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -27,14 +26,6 @@ func Resync(ctx context.Context, cfg config.Config, o ResyncOptions, take func(*
 	visit := VisitOptions{ReadOnly: o.DryRun, From: o.From, Version: o.Version, Logger: o.Log, Launcher: o.Launcher}
 	return Visit(ctx, cfg, visit, func(ctx context.Context, c pb.LocalClient) error {
 		stream, err := c.Resync(ctx, &pb.ResyncRequest{DryRun: o.DryRun, Trees: o.Trees})
-		for err == nil {
-			var ev *pb.ResyncEvent
-			if ev, err = stream.Recv(); errors.Is(err, io.EOF) {
-				return nil
-			} else if err == nil {
-				err = take(ev)
-			}
-		}
-		return err
+		return pieces.Each(stream, err, take)
 	})
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
@@ -294,21 +295,10 @@ func (s *localService) Content(req *pb.ContentRequest, stream grpc.ServerStreami
 		return err
 	}
 	defer r.Close()
-	buf := make([]byte, 64<<10)
-	for {
-		n, err := r.Read(buf)
-		if n > 0 {
-			if serr := stream.Send(&pb.ContentChunk{Data: bytes.Clone(buf[:n])}); serr != nil {
-				return serr
-			}
-		}
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
+	const size = 64 << 10
+	send := func(piece []byte) error { return stream.Send(&pb.ContentChunk{Data: bytes.Clone(piece)}) }
+	_, err = io.CopyBuffer(pieces.Writer{Size: size, Send: send}, r, make([]byte, size))
+	return err
 }
 
 func (s *localService) openContent(ctx context.Context, req *pb.ContentRequest) (io.ReadCloser, error) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/proto"
@@ -86,27 +87,19 @@ func badProposal(format string, args ...any) error {
 // receive reads the whole proposal. Content goes directly into the blob store.
 func (p *proposal) receive(ctx context.Context) error {
 	p.unsent = map[int]bool{}
-	for {
-		m, err := p.stream.Recv()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return err
-		}
+	err := pieces.Each(p.stream, nil, func(m *pb.ProposeChangesetRequest) error {
 		switch of := m.GetOf().(type) {
 		case *pb.ProposeChangesetRequest_Header:
-			err = p.takeHeader(of.Header)
+			return p.takeHeader(of.Header)
 		case *pb.ProposeChangesetRequest_Changes:
-			err = p.takeChanges(of.Changes)
+			return p.takeChanges(of.Changes)
 		case *pb.ProposeChangesetRequest_Content:
-			err = p.takeContent(of.Content)
-		default:
-			err = badProposal("a proposal has a message that this version does not understand")
+			return p.takeContent(of.Content)
 		}
-		if err != nil {
-			return err
-		}
+		return badProposal("a proposal has a message that this version does not understand")
+	})
+	if err != nil {
+		return err
 	}
 	if len(p.changes) == 0 && !p.header.GetUnchecked() {
 		return badProposal("a proposal without changes")

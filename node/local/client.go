@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -126,31 +127,26 @@ func Read(ctx context.Context, c pb.LocalClient, req *pb.ReadTreeRequest, fn fun
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := c.ReadTree(ctx, req)
-	if err != nil {
-		return 0, err
-	}
 	var rev manifest.Revision
-	for {
-		m, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return rev, nil
-		}
-		if err != nil {
-			return 0, err
-		}
+	err = pieces.Each(stream, err, func(m *pb.ReadTreeResponse) error {
 		rev = manifest.Revision(m.GetRevision())
 		for _, tn := range m.GetNodes() {
 			p, err := manifest.ParsePath(string(tn.GetPath()))
 			if err != nil {
-				return 0, err
+				return err
 			}
 			n, err := proto.ToNode(tn.GetNode())
 			if err != nil {
-				return 0, fmt.Errorf("%s: %w", p, err)
+				return fmt.Errorf("%s: %w", p, err)
 			}
 			if err := fn(p, n); err != nil {
-				return 0, err
+				return err
 			}
 		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
 	}
+	return rev, nil
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -85,13 +86,7 @@ type HelloServer struct {
 // Hellos implements pb.HeartbeatServer.
 func (h HelloServer) Hellos(stream grpc.BidiStreamingServer[pb.PackedHello, pb.PackedHello]) error {
 	var in, out helloCodec
-	for {
-		packed, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
-		}
+	return pieces.Each(stream, nil, func(packed *pb.PackedHello) error {
 		req := new(pb.HelloRequest)
 		if err := in.unpack(packed, req); err != nil {
 			return status.Error(codes.InvalidArgument, err.Error())
@@ -103,8 +98,6 @@ func (h HelloServer) Hellos(stream grpc.BidiStreamingServer[pb.PackedHello, pb.P
 		if packed, err = out.pack(res); err != nil {
 			return err
 		}
-		if err := stream.Send(packed); err != nil {
-			return err
-		}
-	}
+		return stream.Send(packed)
+	})
 }

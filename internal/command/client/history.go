@@ -257,3 +257,17 @@ func (c Client) listCommits(ctx context.Context, req *pb.LogRequest) (all []mani
 	})
 	return all, err
 }
+
+// ReadContent returns content that has at most limit bytes.
+func ReadContent(ctx context.Context, c pb.LocalClient, req *pb.ContentRequest, limit int) (content []byte, err error) {
+	ctx, cancel := context.WithCancel(ctx) // ends the stream
+	defer cancel()
+	stream, err := c.Content(ctx, req)
+	err = pieces.Each(stream, err, func(m *pb.ContentChunk) error {
+		if content = append(content, m.GetData()...); len(content) > limit {
+			return errors.New("it is too large")
+		}
+		return nil
+	})
+	return content, err
+}

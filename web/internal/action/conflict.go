@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/history"
-	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
@@ -98,15 +97,6 @@ func readSide(ctx context.Context, daemon client.Client, e manifest.Entry, req *
 	if !e.HasContent() || e.Size > maxComparedSize {
 		return history.Side{Entry: e}, nil
 	}
-	ctx, cancel := context.WithCancel(ctx) // ends the stream
-	defer cancel()
-	var content []byte
-	stream, err := daemon.Content(ctx, req)
-	err = pieces.Each(stream, err, func(m *pb.ContentChunk) error {
-		if content = append(content, m.GetData()...); len(content) > maxComparedSize {
-			return fmt.Errorf("the content has more than %d bytes", maxComparedSize)
-		}
-		return nil
-	})
+	content, err := client.ReadContent(ctx, daemon, req, maxComparedSize)
 	return history.Side{Entry: e, Content: bytes.NewReader(content)}, err
 }
