@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 
 	"github.com/gatesync/gatesync/internal/browse"
@@ -48,12 +47,8 @@ func (c pageCluster) Members() (members []browse.Member) {
 }
 
 // Why implements browse.Source.
-func (c pageCluster) Why(ctx context.Context, tree string, p manifest.Path) (report why.Report, err error) {
-	res, err := c.service.Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(p)})
-	if err == nil {
-		err = json.Unmarshal(res.GetJson(), &report)
-	}
-	return report, err
+func (c pageCluster) Why(ctx context.Context, tree string, p manifest.Path) (why.Report, error) {
+	return client.Decode[why.Report](c.service.Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(p)}))
 }
 
 // Held implements browse.Source.

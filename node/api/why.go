@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
@@ -163,19 +164,11 @@ func (s *localService) whyQuestion(tree string, p manifest.Path) question[why.An
 		timeout: whyTimeout,
 		self:    func(ctx context.Context) (why.Answer, error) { return s.cfg.Explain.explain(ctx, tree, p), nil },
 		routed: func(ctx context.Context, member pb.LocalClient) (why.Answer, error) {
-			var report why.Report
-			res, err := member.Why(ctx, req)
-			if err == nil {
-				err = json.Unmarshal(res.GetJson(), &report)
-			}
+			report, err := client.Decode[why.Report](member.Why(ctx, req))
 			return onlyAnswer(report.Nodes, err)
 		},
-		direct: func(ctx context.Context, conn grpc.ClientConnInterface) (a why.Answer, err error) {
-			res, err := pb.NewClusterClient(conn).Why(ctx, req)
-			if err == nil {
-				err = json.Unmarshal(res.GetJson(), &a)
-			}
-			return a, err
+		direct: func(ctx context.Context, conn grpc.ClientConnInterface) (why.Answer, error) {
+			return client.Decode[why.Answer](pb.NewClusterClient(conn).Why(ctx, req))
 		},
 	}
 }

@@ -3,7 +3,6 @@ package offline
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,10 +14,10 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/peers"
-	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -91,12 +90,8 @@ func (s *Surveyed) askDaemon(ctx context.Context) error {
 		return err
 	}
 	defer conn.Close()
-	res, err := pb.NewLocalClient(conn).Status(ctx, &pb.StatusRequest{})
+	st, err := client.Status(ctx, pb.NewLocalClient(conn))
 	if err != nil {
-		return err
-	}
-	var st status.Status
-	if err := json.Unmarshal(res.GetJson(), &st); err != nil {
 		return err
 	}
 	c := &s.cluster

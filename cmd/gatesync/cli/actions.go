@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/remote"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -33,7 +34,7 @@ daemon stopped before it ended.`,
 		var mu sync.Mutex
 		actions := []remote.Action{}
 		collect := func(ctx context.Context, _ *app, c pb.LocalClient) error {
-			list, err := decoded[[]remote.Action](c.Actions(ctx, &pb.ActionsRequest{Limit: limit}))
+			list, err := client.Decode[[]remote.Action](c.Actions(ctx, &pb.ActionsRequest{Limit: limit}))
 			mu.Lock()
 			defer mu.Unlock()
 			actions = append(actions, list...)

@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -89,7 +90,7 @@ func (a *app) printPendingSettings(s status.Settings) {
 // and the variables of this command count.
 func (a *app) settings(ctx context.Context, reload bool) (s status.Settings, err error) {
 	err = a.withLocal(ctx, func(c pb.LocalClient) error {
-		s, err = decoded[status.Settings](c.Settings(ctx, &pb.SettingsRequest{Reload: reload}))
+		s, err = client.Decode[status.Settings](c.Settings(ctx, &pb.SettingsRequest{Reload: reload}))
 		return err
 	})
 	old := grpcstatus.Code(err) == codes.Unimplemented

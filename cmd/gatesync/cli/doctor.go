@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/checkup"
+	"github.com/gatesync/gatesync/internal/command/client"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -79,13 +79,9 @@ func (a *app) configToExamine(ctx context.Context) (config.Config, error) {
 
 // askDoctor has a daemon examine its node, and prints the result.
 func askDoctor(ctx context.Context, a *app, c pb.LocalClient) error {
-	res, err := c.Doctor(ctx, &pb.DoctorRequest{})
+	report, err := client.Decode[checkup.Report](c.Doctor(ctx, &pb.DoctorRequest{}))
 	if err != nil {
 		return err
-	}
-	var report checkup.Report
-	if err := json.Unmarshal(res.GetJson(), &report); err != nil {
-		return fmt.Errorf("the daemon's answer cannot be read: %w", err)
 	}
 	for _, check := range report.Checks {
 		for i := range check.Findings {

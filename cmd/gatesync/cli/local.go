@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -94,11 +93,3 @@ func (a *app) daemonStatus(ctx context.Context) (s status.Status, err error) {
 
 // notRunning reports whether err says that no daemon runs.
 func notRunning(err error) bool { return errors.As(err, new(*local.NotRunningError)) }
-
-// decoded returns the JSON in a daemon's answer, or the error of the call.
-func decoded[T any](res interface{ GetJson() []byte }, err error) (v T, _ error) {
-	if err == nil {
-		err = json.Unmarshal(res.GetJson(), &v)
-	}
-	return v, err
-}

@@ -112,7 +112,7 @@ func (a *app) warnOfStandby() {
 }
 
 func (a *app) reportMove(answer *pb.MoveTreeResponse) error {
-	res, err := decoded[relocate.Result](answer, nil)
+	res, err := client.Decode[relocate.Result](answer, nil)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/notify"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -25,7 +26,7 @@ of another. The cluster still sends each message once.`,
 		Example: "  gatesync config set notify https://hooks.example.com/services/ID\n  gatesync notify test\n  gatesync notify",
 	}
 	cmd.RunE = a.onNotifier(func(ctx context.Context, c pb.NotifyClient) error {
-		s, err := decoded[notify.State](c.State(ctx, &pb.NotifyStateRequest{}))
+		s, err := client.Decode[notify.State](c.State(ctx, &pb.NotifyStateRequest{}))
 		if err != nil {
 			return err
 		}

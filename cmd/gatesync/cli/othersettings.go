@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	grpcstatus "google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -21,7 +22,7 @@ func (a *app) showSettings(ctx context.Context, on nodeChoice, show func(*app, s
 		if a.otherNode == "" {
 			s, err = a.settings(ctx, false)
 		} else {
-			s, err = decoded[status.Settings](c.Settings(ctx, &pb.SettingsRequest{ForMember: true}))
+			s, err = client.Decode[status.Settings](c.Settings(ctx, &pb.SettingsRequest{ForMember: true}))
 			if grpcstatus.Code(err) == codes.PermissionDenied {
 				return errors.New("an older version does not show its settings to other members: run the command there")
 			}

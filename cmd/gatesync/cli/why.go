@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -36,13 +36,9 @@ You can run this on any node. It changes nothing.
 			return err
 		}
 		req.Tree, req.Path = tree, []byte(paths[0])
-		res, err := c.Why(ctx, req)
+		report, err := client.Decode[why.Report](c.Why(ctx, req))
 		if err != nil {
 			return err
-		}
-		var report why.Report
-		if err := json.Unmarshal(res.GetJson(), &report); err != nil {
-			return fmt.Errorf("the daemon's answer cannot be read; if it has another version, restart it: %w", err)
 		}
 		if a.json {
 			return a.printJSON(report)

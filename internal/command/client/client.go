@@ -28,16 +28,22 @@ func Status(ctx context.Context, c pb.LocalClient) (status.Status, error) {
 }
 
 // readStatus decodes the daemon's answer.
-func readStatus(res *pb.StatusResponse, err error) (s status.Status, _ error) {
-	if err != nil {
-		return s, err
-	}
-	if err := json.Unmarshal(res.GetJson(), &s); err != nil {
-		return s, fmt.Errorf("the daemon's status cannot be read; if it has another version, restart it: %w", err)
-	}
+func readStatus(res *pb.StatusResponse, err error) (status.Status, error) {
+	s, err := Decode[status.Status](res, err)
 	for i, m := range s.Members { // an older daemon sends only the sentences
 		s.Members[i].TimedOut = m.TimedOut || transport.TimedOut(errors.New(m.Error))
 		s.Members[i].Unwritable = m.Unwritable || oldernode.Unwritable(m.Stuck)
 	}
-	return s, nil
+	return s, err
+}
+
+// Decode reads the JSON in the result of a call to a daemon.
+func Decode[T any](res interface{ GetJson() []byte }, err error) (v T, _ error) {
+	if err != nil {
+		return v, err
+	}
+	if err := json.Unmarshal(res.GetJson(), &v); err != nil {
+		return v, fmt.Errorf("the daemon's answer cannot be read; if it has another version, restart it: %w", err)
+	}
+	return v, nil
 }

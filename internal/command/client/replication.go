@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,9 +84,8 @@ func (c Client) ExplainDelay(ctx context.Context, tree string, at Replication, c
 	if i := slices.IndexFunc(changes, func(ch manifest.Committed) bool { return ch.New.IsLeaf() }); i >= 0 {
 		example = changes[i]
 	}
-	res, err := c.Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(example.Path)})
-	var report why.Report
-	if err != nil || json.Unmarshal(res.GetJson(), &report) != nil {
+	report, err := Decode[why.Report](c.Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(example.Path)}))
+	if err != nil {
 		return
 	}
 	for i, n := range at.Nodes {
