@@ -1,9 +1,7 @@
 package node
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"slices"
 	"time"
@@ -18,9 +16,6 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/wait"
 )
-
-// recordTimeout bounds the commit of a gateway's kind.
-const recordTimeout = 5 * time.Second
 
 // gatewayOf returns the kind of gateway that the cluster has recorded for a tree, or "".
 func (n *storage) gatewayOf(tree string) string {
@@ -39,7 +34,7 @@ func (n *storage) gatewayRecorded(tree string) bool {
 
 // recordGateways records the kinds of this node's gateways until ctx ends. It leaves out trees without
 // the settings of a new set-up, so that an upgrade changes no rule.
-func (n *storage) recordGateways(ctx context.Context) error {
+func (n *replication) recordGateways(ctx context.Context) error {
 	changed := wait.NewSignal()
 	n.settings.follow(func(config.Config) { changed.Send() })
 	for {
@@ -66,7 +61,7 @@ func (n *storage) recordGateways(ctx context.Context) error {
 	}
 }
 
-func (n *storage) recordGateway(ctx context.Context, tree, kind string) error {
+func (n *replication) recordGateway(ctx context.Context, tree, kind string) error {
 	if _, open := trees.Find(n.trees.All(), tree); !open || !n.members.LogRead() || n.log.Format() < machine.UnattendedFormat {
 		return errors.New("the tree cannot have rules yet")
 	}
@@ -76,12 +71,7 @@ func (n *storage) recordGateway(ctx context.Context, tree, kind string) error {
 		return nil
 	}
 	set[rules.Gateway] = []string{kind}
-	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
-	defer cancel()
-	out, err := n.clusterLog().Do(ctx, &pb.Command{Do: &pb.Command_PutRules{PutRules: &pb.PutRules{
-		Tree: tree, Rules: set.Proto(), Expected: present.GetVersion(), Author: "gatesync", Node: n.file.Name, Id: rand.Text(),
-	}}})
-	return cmp.Or(err, machine.OutcomeErr(out))
+	return n.supervisors.PutRules(ctx, tree, set, present)
 }
 
 // addSetupStatus adds to a status what the settings lack, and why the last reload was refused.

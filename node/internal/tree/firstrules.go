@@ -7,6 +7,8 @@ import (
 	"maps"
 	"time"
 
+	"crypto/rand"
+
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -25,10 +27,7 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, pa
 			first[rules.RootAccess] = []string{root}
 		}
 		maps.Copy(first, rules.FromProto(present.GetRules()))
-		err := n.putRules(ctx, &pb.PutRules{
-			Tree: f.Name, Rules: first.Proto(), Expected: present.GetVersion(), Author: "gatesync", Node: n.File.Name,
-			Id: f.ID, // the log applies an id once
-		})
+		err := n.putRules(ctx, f.Name, first, present, f.ID) // the log applies an id once
 		if err == nil {
 			return nil
 		}
@@ -45,12 +44,18 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, pa
 
 var errNoRules = errors.New("the format of the cluster's log is too old for rules")
 
-func (n *Node) putRules(ctx context.Context, put *pb.PutRules) error {
+func (n *Node) putRules(ctx context.Context, tree string, set rules.Set, replaced *pb.RuleSet, id string) error {
 	if n.Log.Format() < machine.UnattendedFormat {
 		return errNoRules
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
+	put := &pb.PutRules{Tree: tree, Rules: set.Proto(), Expected: replaced.GetVersion(), Author: "gatesync", Node: n.File.Name, Id: id}
 	out, err := n.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutRules{PutRules: put}})
 	return cmp.Or(err, machine.OutcomeErr(out))
+}
+
+// PutRules replaces the rules of a tree in the name of the daemon.
+func (g *Group) PutRules(ctx context.Context, tree string, set rules.Set, replaced *pb.RuleSet) error {
+	return g.node.putRules(ctx, tree, set, replaced, rand.Text())
 }

@@ -115,9 +115,7 @@ func (u *upgrade) step(ctx context.Context, gate *vfs.Gate) error {
 	default:
 		set[rules.GatewayVersion], set[rules.UpgradeSince] = []string{v.Own}, nil
 	}
-	return n.putRules(ctx, &pb.PutRules{
-		Tree: u.of.name, Rules: set.Proto(), Expected: present.GetVersion(), Author: "gatesync", Node: n.File.Name, Id: rand.Text(),
-	})
+	return n.putRules(ctx, u.of.name, set, present, rand.Text())
 }
 
 // releaseDelay is how long unedited files wait for the edited ones of other nodes, because the first commit of a path wins.
