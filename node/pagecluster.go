@@ -9,12 +9,14 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore"
 )
 
 // pageCluster shows the whole cluster to the status page. It is a browse.Source.
 type pageCluster struct {
-	node    *servers
-	service pb.LocalServer
+	*raftstore.Store // for View and History
+	node             *servers
+	service          pb.LocalServer
 }
 
 // Trees implements browse.Source.
@@ -23,14 +25,6 @@ func (c pageCluster) Trees() (names []string) {
 		names = append(names, t.Name)
 	}
 	return names
-}
-
-// View implements browse.Source.
-func (c pageCluster) View(tree string) (manifest.View, bool) { return c.node.log.View(tree) }
-
-// History implements browse.Source.
-func (c pageCluster) History(tree string, from manifest.Revision, limit int) []manifest.Commit {
-	return c.node.log.History(tree, from, limit)
 }
 
 // Members implements browse.Source.

@@ -115,7 +115,7 @@ func (n *servers) fillReport() {
 func (n *servers) openDoors() (err error) {
 	service, links := n.localService(), &pageService{sessions: session.NewStore(time.Now)}
 	if n.cfg.HTTP != "" {
-		source := pageCluster{n, service}
+		source := pageCluster{n.log, n, service}
 		n.page = page.New(overview.Gatherer{Source: pageSource{source}, Advise: n.opts.Advise}, n.cfg.HTTPToken)
 		n.page.Browse(source)
 		n.settings.follow(func(c config.Config) {
