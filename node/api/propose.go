@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -201,10 +202,12 @@ func (p *proposal) takeContent(first *pb.ProposalContent) error {
 		return errPiece()
 	}
 	e := &p.changes[i].New
-	r := &contentReader{stream: p.stream, change: first.GetChange(), next: first}
+	r := p.content(first)
 	ref, err := p.of.cfg.Blobs.Put(r)
-	if err == nil && (len(r.next.GetData()) > 0 || !r.next.GetEnd()) {
-		err = errors.New("content was left over")
+	if err == nil {
+		if _, end := r.Read(nil); !errors.Is(end, io.EOF) {
+			err = errors.New("content was left over")
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("store the content of %s: %w", p.changes[i].Path, err)
@@ -218,38 +221,27 @@ func (p *proposal) takeContent(first *pb.ProposalContent) error {
 	return nil
 }
 
-// contentReader reads one file's content from the messages of a proposal.
-type contentReader struct {
-	stream grpc.ClientStreamingServer[pb.ProposeChangesetRequest, pb.ProposeChangesetResponse]
-	change uint32
-	next   *pb.ProposalContent // the unread rest of the latest message
-}
-
-// Read implements io.Reader.
-func (r *contentReader) Read(b []byte) (int, error) {
-	for len(r.next.GetData()) == 0 {
-		if r.next.GetEnd() {
-			return 0, io.EOF
+// content reads the pieces of one file from the stream, beginning with first.
+func (p *proposal) content(first *pb.ProposalContent) io.Reader {
+	last, change := first, first.GetChange()
+	rest := pieces.NewReader(func() ([]byte, error) {
+		if last.GetEnd() {
+			return nil, io.EOF
 		}
-		m, err := r.stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return 0, badProposal("the content of change %d has no end", r.change)
+		m, err := p.stream.Recv()
+		switch last = m.GetContent(); {
+		case errors.Is(err, io.EOF):
+			return nil, badProposal("the content of change %d has no end", change)
+		case err != nil:
+			return nil, err
+		case last == nil || last.GetChange() != change:
+			return nil, badProposal("the content of change %d was not ended before something else began", change)
+		case len(last.GetData()) > maxPiece:
+			return nil, errPiece()
 		}
-		if err != nil {
-			return 0, err
-		}
-		c := m.GetContent()
-		switch {
-		case c == nil || c.GetChange() != r.change:
-			return 0, badProposal("the content of change %d was not ended before something else began", r.change)
-		case len(c.GetData()) > maxPiece:
-			return 0, errPiece()
-		}
-		r.next = c
-	}
-	n := copy(b, r.next.Data)
-	r.next.Data = r.next.Data[n:]
-	return n, nil
+		return last.GetData(), nil
+	})
+	return io.MultiReader(bytes.NewReader(first.GetData()), rest)
 }
 
 // haveContent fetches content that the proposal names only by its digest.
