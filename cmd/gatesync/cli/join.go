@@ -115,11 +115,7 @@ member's place. A member that answers is never replaced.`,
 
 // join makes the node of the data directory a member, through the member at an address.
 func (a *app) join(cmd *cobra.Command, f *joinFlags, via string) (made offline.Made, err error) {
-	o := offline.JoinOptions{
-		Via: via, Token: cmp.Or(config.Typed(f.token), a.env("TOKEN", "")),
-		Adopt: f.adopt, Again: f.again, Follower: f.observer, Version: a.Version,
-	}
-	cfg, err := a.joinConfig(cmd, f, o)
+	cfg, o, err := a.joinSettings(cmd, f)
 	if err != nil {
 		return made, err
 	}
@@ -129,39 +125,43 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, via string) (made offline.M
 	if o.Token == "" && o.Secret.IsZero() {
 		return made, usage(cmd, errors.New("--token is missing: `gatesync token` on a member prints one"))
 	}
-	o.Witness, o.FindTrees, o.FindName = f.witness, !f.witness && len(cfg.Trees) == 0, !f.named
-	o.Equip, o.Optional = f.equip(cmd.Context(), a), f.optionalTrees()
-	o.CheckFound = func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) }
+	o.Via = via
 	return offline.Join(cmd.Context(), cfg, o)
 }
 
-// joinConfig returns the settings of a node that joins. They come from the flags, or with
-// --again from its settings file. Flags that contradict each other are refused.
-func (a *app) joinConfig(cmd *cobra.Command, f *joinFlags, o offline.JoinOptions) (cfg config.Config, err error) {
+// joinSettings returns the settings of a node that joins, and its options except for Via and Secret. The settings
+// come from the flags, or with --again from its settings file. Flags that contradict each other are refused.
+func (a *app) joinSettings(cmd *cobra.Command, f *joinFlags) (cfg config.Config, o offline.JoinOptions, err error) {
 	if f.witness && len(f.trees) > 0 {
-		return cfg, usage(cmd, errors.New("a witness has no tree: omit --witness or --tree"))
+		return cfg, o, usage(cmd, errors.New("a witness has no tree: omit --witness or --tree"))
 	}
 	if f.witness && len(f.requests) > 0 {
-		return cfg, usage(cmd, errors.New("a witness has no gateway: omit --witness, or --gateway and GATESYNC_GATEWAY"))
+		return cfg, o, usage(cmd, errors.New("a witness has no gateway: omit --witness, or --gateway and GATESYNC_GATEWAY"))
 	}
-	if o.Again && len(f.gateways) > 0 {
-		return cfg, usage(cmd, errors.New("--again keeps the node's settings: omit --gateway"))
+	if f.again && len(f.gateways) > 0 {
+		return cfg, o, usage(cmd, errors.New("--again keeps the node's settings: omit --gateway"))
 	}
 	f.treeless = true // a witness has none, and other nodes find them
-	if o.Again {
+	if f.again {
 		cfg, err = a.load(nil)
 	} else {
 		cfg, err = f.config(cmd, a)
 	}
 	if err != nil {
-		return cfg, err
+		return cfg, o, err
 	}
 	for _, t := range cfg.Trees {
-		if write, _ := cfg.Direction(t); o.Adopt && write == "never" {
-			return cfg, usage(cmd, fmt.Errorf("--adopt replicates the files of tree %s, but write: never forbids that: omit one of them", t.Name))
+		if write, _ := cfg.Direction(t); f.adopt && write == "never" {
+			return cfg, o, usage(cmd, fmt.Errorf("--adopt replicates the files of tree %s, but write: never forbids that: "+
+				"omit one of them", t.Name))
 		}
 	}
-	return cfg, nil
+	return cfg, offline.JoinOptions{
+		Token: cmp.Or(config.Typed(f.token), a.env("TOKEN", "")), Adopt: f.adopt, Again: f.again, Follower: f.observer, Witness: f.witness,
+		FindTrees: !f.witness && !f.again && len(cfg.Trees) == 0, FindName: !f.named,
+		Equip: f.equip(cmd.Context(), a), Optional: f.optionalTrees(), Version: a.Version,
+		CheckFound: func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) },
+	}, nil
 }
 
 func (a *app) printJoined(made offline.Made) {

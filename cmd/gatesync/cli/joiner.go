@@ -15,7 +15,6 @@ import (
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -94,13 +93,9 @@ func (a *app) dryJoin(cmd *cobra.Command, f *joinFlags, members []string, tokenF
 		return a.dryRun(cmd, &f.nodeFlags)
 	}
 	o := up.Options{Members: members, TokenFile: tokenFile}
-	o.Join = offline.JoinOptions{
-		Token: cmp.Or(config.Typed(f.token), a.env("TOKEN", "")), Adopt: f.adopt, Again: f.again, Equip: f.equip(cmd.Context(), a),
-	}
-	if o.Config, err = a.joinConfig(cmd, f, o.Join); err != nil {
+	if o.Config, o.Join, err = a.joinSettings(cmd, f); err != nil {
 		return err
 	}
-	o.Join.FindTrees, o.Join.Optional = !f.witness && !f.again && len(o.Config.Trees) == 0, f.optionalTrees()
 	if o.Join.Secret, err = a.joinSecret(f.secretFile); err != nil {
 		fmt.Fprintf(a.Stderr, "warning: %v\n", err)
 	}

@@ -229,7 +229,6 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 
 func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err error) {
 	o := up.Options{Members: f.members, TokenFile: f.tokenFile, Progress: a.Stderr}
-	o.Join = offline.JoinOptions{Token: f.token, Secret: f.secret, Adopt: f.adopt, Follower: f.observer, Version: a.Version}
 	o.Found = func(ctx context.Context, cfg config.Config) (offline.Made, error) {
 		switch {
 		case f.witness || f.observer || f.adopt && len(f.members) == 0:
@@ -240,12 +239,10 @@ func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err er
 		}
 		return offline.InitWithSecret(ctx, withNewestRules(cfg), o.Join.Secret)
 	}
-	if o.Config, err = a.joinConfig(cmd, &f.joinFlags, o.Join); err != nil {
+	if o.Config, o.Join, err = a.joinSettings(cmd, &f.joinFlags); err != nil {
 		return res, err
 	}
-	o.Join.Witness, o.Join.FindTrees, o.Join.FindName = f.witness, !f.witness && len(o.Config.Trees) == 0, !f.named
-	o.Join.Equip, o.Join.Optional = f.equip(cmd.Context(), a), f.optionalTrees()
-	o.Join.CheckFound = func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) }
+	o.Join.Secret = f.secret
 	return up.Make(cmd.Context(), o)
 }
 
