@@ -23,10 +23,10 @@ import (
 // be fetched, and never by two goroutines at once. Blobs are durable when Fetch
 // returns, not yet when done is called. The error is nil only if all blobs came.
 func (p *Push) Fetch(ctx context.Context, blobs []manifest.BlobRef, bases manifest.Bases, from []cluster.NodeID, done func(manifest.Digest, error)) error {
-	if !p.enter() {
+	if !p.tasks.Enter() {
 		return ErrClosed
 	}
-	defer p.wg.Done()
+	defer p.tasks.Leave()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(p.ctx, func() { cancel(ErrClosed) })()

@@ -80,9 +80,7 @@ func (p *Push) lane(key laneKey) *lane {
 	if l == nil {
 		l = &lane{push: p, key: key, in: make(chan *batch)}
 		p.lanes[key] = l
-		if !p.closed {
-			p.wg.Go(l.run)
-		}
+		p.tasks.Go(l.run)
 	}
 	return l
 }

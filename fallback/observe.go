@@ -47,16 +47,15 @@ func (p *Push) admit(ctx context.Context, push bool) (peer cluster.NodeID, leave
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed {
-		return peer, nil, statusOf(ErrClosed)
-	}
 	if p.openStreams[key] >= most {
 		return peer, nil, status.Errorf(codes.ResourceExhausted, "%d streams are open already", most)
 	}
+	if !p.tasks.Enter() { // Close waits for the stream
+		return peer, nil, statusOf(ErrClosed)
+	}
 	p.openStreams[key]++
-	p.wg.Add(1) // Close waits for the stream
 	return peer, func() {
-		defer p.wg.Done()
+		defer p.tasks.Leave()
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.openStreams[key]--; p.openStreams[key] == 0 {

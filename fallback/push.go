@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/tasks"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -83,10 +84,9 @@ type Push struct {
 
 	ctx    context.Context // until Close
 	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	tasks  tasks.Group
 
-	mu           sync.Mutex // guards the fields below, and wg.Add against the Wait in Close
-	closed       bool
+	mu           sync.Mutex // guards the fields below
 	lanes        map[laneKey]*lane
 	transfers    map[cluster.NodeID]int // running ones, per node
 	openStreams  map[callKey]int        // that peers have opened to this node
@@ -128,11 +128,8 @@ func (p *Push) Register(s grpc.ServiceRegistrar) { pb.RegisterContentServer(s, &
 
 // Close ends all transfers in both directions and waits for them.
 func (p *Push) Close() error {
-	p.mu.Lock()
-	p.closed = true
-	p.mu.Unlock()
 	p.cancel()
-	p.wg.Wait()
+	p.tasks.Close()
 	p.deltas.shutdown()
 	return nil
 }
@@ -151,27 +148,6 @@ func (p *Push) capabilitiesOf(peer cluster.NodeID) capabilities {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.capabilities[peer]
-}
-
-// enter counts one more task that Close waits for. It returns false after Close.
-func (p *Push) enter() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed {
-		return false
-	}
-	p.wg.Add(1)
-	return true
-}
-
-// spawn runs f on a goroutine that Close waits for. It returns false after Close.
-func (p *Push) spawn(f func()) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.closed {
-		p.wg.Go(f)
-	}
-	return !p.closed
 }
 
 // partialSize returns how many bytes of a large blob are already here.

@@ -94,7 +94,7 @@ func (r *receiver) run() error {
 		func() { sendAll(r.ctx, r.stream.Send, r.out, nil) },
 		r.flush, r.readParcels,
 	} {
-		if !r.push.spawn(f) {
+		if !r.push.tasks.Go(f) {
 			return ErrClosed
 		}
 	}

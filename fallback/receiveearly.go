@@ -26,7 +26,7 @@ func (s *server) PushEarly(stream pb.Content_PushEarlyServer) error {
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
 	r := &earlyReader{push: p, ctx: ctx, in: make(chan *pb.EarlyPiece)}
-	if !p.spawn(func() { receiveAll(ctx, cancel, stream.Recv, r.in) }) {
+	if !p.tasks.Go(func() { receiveAll(ctx, cancel, stream.Recv, r.in) }) {
 		return statusOf(ErrClosed)
 	}
 	if err = r.store(); err != nil && !errors.Is(err, errUnwanted) {

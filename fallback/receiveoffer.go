@@ -84,7 +84,7 @@ func (r *receiver) expect(b blobInfo, w *want) (fetched *incomingBlob) {
 // wait for a push that waits for it.
 func (r *receiver) awaitFetches(in *inboundBatch, fetched []*incomingBlob) error {
 	r.waiting++
-	if !r.push.spawn(func() {
+	if !r.push.tasks.Go(func() {
 		for _, v := range fetched {
 			v.wait(r.ctx, r.push.limits.switchTimeout)
 		}

@@ -36,7 +36,7 @@ func (p *Push) PutAndSend(r io.Reader, size int64, to []cluster.NodeID) (manifes
 		return p.early.Put(r)
 	}
 	return p.early.PutWatched(r, size, func(a *blob.Arrival) {
-		if !p.spawn(func() { p.sendEarlyToAll(a, nodes) }) {
+		if !p.tasks.Go(func() { p.sendEarlyToAll(a, nodes) }) {
 			_ = a.Close() // it was only opened for reading
 		}
 	})

@@ -59,7 +59,7 @@ func (s *server) Fetch(stream grpc.BidiStreamingServer[pb.FetchRequest, pb.Fetch
 			}
 		}
 	}
-	if !p.spawn(func() { receiveAll(ctx, cancel, receive, requests) }) || !p.spawn(func() { sendAll(ctx, stream.Send, out, sent) }) {
+	if !p.tasks.Go(func() { receiveAll(ctx, cancel, receive, requests) }) || !p.tasks.Go(func() { sendAll(ctx, stream.Send, out, sent) }) {
 		return statusOf(ErrClosed)
 	}
 	// The message uses the buffer of the cutter until its Send has returned.
@@ -151,7 +151,7 @@ func (s *server) prepare(ctx context.Context, o outgoingBlob, deliver func(*pb.F
 	defer cancel()
 	defer context.AfterFunc(s.push.ctx, cancel)()
 	ready := make(chan struct{})
-	if !s.push.spawn(func() {
+	if !s.push.tasks.Go(func() {
 		defer close(ready)
 		s.push.deltas.release(s.push.deltas.get(ctx, o.ref, o.base))
 	}) {

@@ -107,7 +107,7 @@ func (s *spreadCall) runFor(node cluster.NodeID, do func() (string, error)) {
 
 func (s *spreadCall) spawn(do func()) bool {
 	s.running.Add(1)
-	begun := s.push.spawn(func() {
+	begun := s.push.tasks.Go(func() {
 		defer s.goroutineEnded()
 		do()
 	})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/internal/base/tasks"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -22,10 +23,9 @@ import (
 type announcer struct {
 	send sendEntries
 
-	running sync.WaitGroup // requests under way, one for each member at most
+	running tasks.Group // requests under way, one for each member at most
 
 	mu      sync.Mutex
-	closed  bool
 	index   uint64 // the newest entry that is known to be committed
 	term    uint64 // its term
 	members map[raft.ServerID]*memberProgress
@@ -99,7 +99,7 @@ func (a *announcer) committed(index, term uint64) {
 
 // announce tells a member what it does not know yet, if it has stored it. a.mu is held.
 func (a *announcer) announce(id raft.ServerID, m *memberProgress) {
-	if a.closed || m.busy || m.has.Term < a.term || m.has.PrevLogEntry < a.index || m.told >= a.index {
+	if m.busy || m.has.Term < a.term || m.has.PrevLogEntry < a.index || m.told >= a.index {
 		return
 	}
 	r, to := m.has, m.address
@@ -115,12 +115,4 @@ func (a *announcer) announce(id raft.ServerID, m *memberProgress) {
 			a.announce(id, m)
 		}
 	})
-}
-
-// close waits for the requests under way, which end with the transport.
-func (a *announcer) close() {
-	a.mu.Lock()
-	a.closed = true
-	a.mu.Unlock()
-	a.running.Wait()
 }

@@ -54,7 +54,7 @@ func TestAnnouncerSaysOnlyWhatTheMemberCanKnow(t *testing.T) {
 		s := &announcementLog{}
 		a := &announcer{send: s.send, members: map[raft.ServerID]*memberProgress{}}
 		c.do(a)
-		a.close()
+		a.running.Close()
 		if !slices.Equal(s.list, c.want) {
 			t.Errorf("%s: told %q, want %q", c.name, s.list, c.want)
 		}
@@ -71,7 +71,7 @@ func TestAnnouncerAsksAMemberOneThingAtATime(t *testing.T) {
 	}
 	s.gate <- struct{}{}
 	s.gate <- struct{}{}
-	a.close()
+	a.running.Close()
 	if want := []string{"b 2/9/1", "b 2/9/9"}; !slices.Equal(s.list, want) {
 		t.Errorf("told %q, want %q", s.list, want)
 	}

@@ -80,24 +80,23 @@ func (s *Store) mark(ctx context.Context) (uint64, error) {
 
 // joinBarrier returns the barrier that a new caller must wait for.
 func (s *Store) joinBarrier() (*barrier, error) {
-	s.entering.RLock()
-	defer s.entering.RUnlock()
-	if s.isClosing() {
-		return nil, ErrClosed
-	}
 	s.barriers.mu.Lock()
 	defer s.barriers.mu.Unlock()
 	b := s.barriers.next
 	if b == nil {
 		b = &barrier{over: make(chan struct{})}
 		b.ctx, b.cancel = context.WithCancel(context.Background())
+	}
+	switch {
+	case s.barriers.sent != nil:
 		s.barriers.next = b
+	case s.inside.Go(func() { s.sendBarriers(b) }):
+		s.barriers.sent = b
+	default:
+		b.cancel()
+		return nil, ErrClosed
 	}
 	b.users++
-	if s.barriers.sent == nil {
-		s.barriers.sent, s.barriers.next = b, nil
-		s.inside.Go(func() { s.sendBarriers(b) })
-	}
 	return b, nil
 }
 

@@ -30,10 +30,8 @@ func (s *Store) Close() error {
 
 func (s *Store) close() error {
 	s.handOver()
-	s.entering.Lock()
 	close(s.closing)
-	s.entering.Unlock()
-	within(drainTimeout, s.inside.Wait)
+	within(drainTimeout, s.inside.Close)
 	stopping := s.raft.Shutdown()
 	// The connections are closed now, because Raft would only close them at its
 	// end, and it may wait for another node until then.
@@ -43,7 +41,7 @@ func (s *Store) close() error {
 		_ = stopping.Error() // always nil
 		s.stream.wait()
 		s.running.Wait()
-		s.inside.Wait()
+		s.inside.Close()
 	})
 	if !stopped {
 		return ErrNotStopped
@@ -60,17 +58,6 @@ func (s *Store) isClosing() bool {
 	default:
 		return false
 	}
-}
-
-// goInside runs f, which waits for Raft, on a goroutine for which Close waits. It returns false if the store is closing.
-func (s *Store) goInside(f func()) bool {
-	s.entering.RLock()
-	defer s.entering.RUnlock()
-	if s.isClosing() {
-		return false
-	}
-	s.inside.Go(f)
-	return true
 }
 
 // handOver gives leadership to another voter, so that the cluster need not notice

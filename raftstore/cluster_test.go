@@ -218,7 +218,7 @@ func (c *testCluster) close(s *Store) {
 	err := s.Close()
 	if errors.Is(err, ErrNotStopped) { // a flush took seconds on a busy machine
 		s.running.Wait()
-		s.inside.Wait()
+		s.inside.Close()
 		err, s.closeErr = s.disk.Close(), nil
 	}
 	if err != nil {

@@ -181,22 +181,20 @@ func (s *Store) enter(ctx context.Context, entry []byte) (<-chan answer, error) 
 	case <-s.closing:
 		return nil, ErrClosed
 	}
-	s.entering.RLock()
-	defer s.entering.RUnlock()
-	if s.isClosing() {
-		<-s.slots
-		return nil, ErrClosed
-	}
-	s.pending.Add(1)
 	to := make(chan answer, 1)
-	s.inside.Go(func() {
+	begun := s.inside.Go(func() {
 		defer func() { <-s.slots }()
+		s.pending.Add(1)
 		a := s.apply(entry)
 		to <- a
 		if s.pending.Add(-1) == 0 && a.err == nil {
 			s.spread()
 		}
 	})
+	if !begun {
+		<-s.slots
+		return nil, ErrClosed
+	}
 	return to, nil
 }
 

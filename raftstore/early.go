@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/gatesync/gatesync/internal/base/tasks"
 )
 
 // earlySender sends a leader's new entries to the other members while the leader stores them.
@@ -19,11 +21,10 @@ import (
 type earlySender struct {
 	send sendEntries
 
-	running sync.WaitGroup // requests under way
+	running tasks.Group // requests under way
 
-	mu     sync.Mutex
-	closed bool
-	sent   map[raft.ServerID]*earlyRequest // the last one to each member, until Raft asks for it
+	mu   sync.Mutex
+	sent map[raft.ServerID]*earlyRequest // the last one to each member, until Raft asks for it
 }
 
 // earlyRequest is a request that Raft is going to ask for.
@@ -39,15 +40,14 @@ type earlyRequest struct {
 func (e *earlySender) start(id raft.ServerID, to raft.ServerAddress, request raft.AppendEntriesRequest) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.closed {
-		return
-	}
 	r := &earlyRequest{request: request, done: make(chan struct{})}
-	e.sent[id] = r
-	e.running.Go(func() {
+	begun := e.running.Go(func() {
 		defer close(r.done)
 		r.err = e.send(id, to, &r.request, &r.answer)
 	})
+	if begun {
+		e.sent[id] = r
+	}
 }
 
 // answers reports whether a member has stored the first entries of a request of Raft already, and
@@ -68,14 +68,6 @@ func (e *earlySender) answers(id raft.ServerID, args *raft.AppendEntriesRequest,
 	}
 	*args, *resp = r.request, r.answer
 	return true
-}
-
-// close waits for the requests under way, which end with the transport.
-func (e *earlySender) close() {
-	e.mu.Lock()
-	e.closed = true
-	e.mu.Unlock()
-	e.running.Wait()
 }
 
 // earlyLogs is a log that lets a leader send entries before it stores them.

@@ -59,7 +59,7 @@ func TestAnEarlyAnswerCountsOnlyForItsOwnEntries(t *testing.T) {
 		if e.answers("b", &args, &resp) {
 			t.Errorf("%s: answered twice", c.name)
 		}
-		e.close()
+		e.running.Close()
 	}
 }
 

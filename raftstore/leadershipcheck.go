@@ -28,7 +28,7 @@ type leadershipCheck struct {
 // verifyLeader asks a majority whether this node still leads. It returns ErrClosed if the store is closing.
 func (s *Store) verifyLeader() error {
 	answer := make(chan error, 1)
-	if !s.goInside(func() { answer <- s.raft.VerifyLeader().Error() }) {
+	if !s.inside.Go(func() { answer <- s.raft.VerifyLeader().Error() }) {
 		return ErrClosed
 	}
 	select {

@@ -136,7 +136,7 @@ func (s *Store) reconfigure(ctx context.Context, begin func() raft.Future) error
 // wait runs f, which waits for Raft, until ctx ends. f itself ends with Raft.
 func (s *Store) wait(ctx context.Context, f func() error) error {
 	back := make(chan error, 1)
-	if !s.goInside(func() { back <- f() }) {
+	if !s.inside.Go(func() { back <- f() }) {
 		return ErrClosed
 	}
 	select {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/longlock"
+	"github.com/gatesync/gatesync/internal/base/tasks"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -71,9 +72,8 @@ type Store struct {
 	closeErr  error
 	running   sync.WaitGroup // the loops
 
-	entering sync.RWMutex // held (shared) while a command is counted in
-	inside   sync.WaitGroup
-	pending  atomic.Int64 // commands inside Raft
+	inside  tasks.Group  // the goroutines that wait for Raft
+	pending atomic.Int64 // commands inside Raft
 }
 
 const (

@@ -149,8 +149,8 @@ func (t *validatingTransport) RequestPreVote(
 func (t *validatingTransport) Close() error {
 	t.once.Do(func() { close(t.stop) })
 	err := t.NetworkTransport.Close()
-	t.announcer.close()
-	t.early.close()
+	t.announcer.running.Close() // the requests under way end with the transport
+	t.early.running.Close()
 	t.running.Wait()
 	return err
 }

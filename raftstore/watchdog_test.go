@@ -58,7 +58,7 @@ func TestCloseDoesNotHangWithTheDisk(t *testing.T) {
 		if err := <-failed; !errors.Is(err, ErrClosed) {
 			t.Fatalf("the proposal: %v", err)
 		}
-		s.inside.Wait()
+		s.inside.Close()
 		s.running.Wait()
 		_ = s.disk.Close()
 		s.closeErr = nil // told above; the test's own Close is to be silent

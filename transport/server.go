@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/tasks"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/wait"
@@ -98,9 +98,7 @@ type Server struct {
 
 	running context.Context // until halt
 	halt    context.CancelFunc
-	wg      sync.WaitGroup // Run and everything it starts
-	mu      sync.Mutex     // guards wg.Add against Close's Wait
-	stopped bool
+	tasks   tasks.Group // Run and everything it starts
 }
 
 // Listen opens the port. Nothing is accepted before Run; Dial and Raft().Dial
@@ -175,20 +173,20 @@ func (s *Server) Raft() raft.StreamLayer { return s.raft }
 // nil. It returns an error if the port is not usable any more. It must be called
 // only once.
 func (s *Server) Run(ctx context.Context) error {
-	if !s.begin() {
+	if !s.tasks.Enter() {
 		return ErrClosed
 	}
-	defer s.wg.Done()
+	defer s.tasks.Leave()
 	defer context.AfterFunc(ctx, s.halt)()
 	accepted := make(chan error, 1)
-	if !s.spawn(func() {
+	if !s.tasks.Go(func() {
 		accepted <- s.accept()
 		s.halt()
 	}) {
 		return ErrClosed
 	}
-	s.spawn(func() { _ = s.members.Serve(s.toGRPC) })
-	s.spawn(func() { _ = s.joins.Serve(s.toJoin) })
+	s.tasks.Go(func() { _ = s.members.Serve(s.toGRPC) })
+	s.tasks.Go(func() { _ = s.joins.Serve(s.toJoin) })
 	pulse.Idle(ctx)
 	<-s.running.Done()
 	s.shut()
@@ -198,12 +196,9 @@ func (s *Server) Run(ctx context.Context) error {
 // Close ends everything and waits. Connections are closed, and the contexts of
 // handlers end, so handlers must obey them.
 func (s *Server) Close() error {
-	s.mu.Lock()
-	s.stopped = true
-	s.mu.Unlock()
 	s.halt()
 	s.shut()
-	s.wg.Wait()
+	s.tasks.Close()
 	return nil
 }
 
@@ -217,29 +212,6 @@ func (s *Server) shut() {
 	s.peers.close()
 	s.members.Stop()
 	s.joins.Stop()
-}
-
-// begin counts a goroutine for which Close waits. It returns false after Close.
-func (s *Server) begin() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.stopped {
-		return false
-	}
-	s.wg.Add(1)
-	return true
-}
-
-// spawn runs f in a goroutine for which Close waits.
-func (s *Server) spawn(f func()) bool {
-	if !s.begin() {
-		return false
-	}
-	go func() {
-		defer s.wg.Done()
-		f()
-	}()
-	return true
 }
 
 // accept takes connections and never waits for any of them.
@@ -269,7 +241,7 @@ func (s *Server) accept() error {
 			_ = c.Close()
 			continue
 		}
-		if !s.spawn(func() {
+		if !s.tasks.Go(func() {
 			defer done()
 			s.admit(c)
 		}) {
