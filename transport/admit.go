@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/connset"
 )
 
 // incomingConn is a connection after its handshake, with the protocol and the instance that the caller
@@ -42,7 +43,7 @@ func (s *Server) admit(raw net.Conn) {
 	in, err := s.shake(ctx, raw)
 	if err != nil {
 		if !errors.Is(err, io.EOF) { // a probe of the port, or a caller that has given up
-			s.refusals.Note(hostOf(raw), "handshake", err)
+			s.refusals.Note(connset.HostOf(raw), "handshake", err)
 		}
 		_ = raw.Close()
 		return
@@ -57,7 +58,7 @@ func (s *Server) admit(raw net.Conn) {
 		return
 	}
 	s.admitted.add(in.peerConn, in.protocol)
-	s.live.add(in.peerConn)
+	in.addTo(&s.live)
 	if err := s.stands(in.peerConn); err != nil { // no member any more, and Prune has missed the connection
 		s.refusals.Note(string(in.peer), "connection", err)
 		_ = in.Close()
@@ -102,11 +103,9 @@ func (s *Server) shake(ctx context.Context, raw net.Conn) (*incomingConn, error)
 // against it, and err says why it is refused.
 func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 	if in.protocol == protoJoin {
-		remove, ok := s.joiners.addEvicting(in.peerConn)
-		if !ok {
+		if !in.addTo(s.joiners) {
 			return verdictBusy, "", nil
 		}
-		in.whenClosed(remove)
 		return verdictOK, "", nil
 	}
 	// The present CAs count, because a caller can make the handshake last as long
@@ -140,13 +139,13 @@ func (s *Server) greet(in *incomingConn, v verdict, other string, why error) boo
 		err = in.logs.serve(in.Conn, s.dialer().proven(in.is, in.proof, cas))
 	}
 	if err == nil && v == verdictNotMember && in.is.Start > 0 { // commands that run once name no start
-		s.dialer().noteOutsider(in.peer, hostOf(in.raw), in.is)
+		s.dialer().noteOutsider(in.peer, connset.HostOf(in.raw), in.is)
 	}
 	if err == nil && v == verdictOK {
 		return true
 	}
 	if v != verdictOK {
-		s.refusals.Note(cmp.Or(string(in.peer), hostOf(in.raw)), "connection: "+string(v), why)
+		s.refusals.Note(cmp.Or(string(in.peer), connset.HostOf(in.raw)), "connection: "+string(v), why)
 	}
 	_ = in.Conn.Close() // with TLS's farewell, so that the verdict arrives
 	_ = in.Close()

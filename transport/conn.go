@@ -5,11 +5,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/connset"
 )
 
 // peerConn is a connection with an identified peer.
@@ -38,6 +38,13 @@ func (c *peerConn) whenClosed(fn func()) {
 	if closed {
 		fn()
 	}
+}
+
+// addTo keeps c in a set until c is closed. It reports whether the set has taken it.
+func (c *peerConn) addTo(set *connset.Set) bool {
+	ok := set.Add(c)
+	c.whenClosed(func() { set.Remove(c) })
+	return ok
 }
 
 // Close closes the socket without TLS's farewell, which may block on a peer that
@@ -93,83 +100,3 @@ func (h *handoff) Close() error {
 }
 
 func (h *handoff) Addr() net.Addr { return h.addr }
-
-// conns is a set of open sockets, at most max of them; 0 is no bound.
-type conns struct {
-	mu     sync.Mutex
-	max    int
-	spare  func(net.Conn) bool // reports whether a connection must stay; nil: none must
-	order  []net.Conn          // oldest first
-	closed bool
-}
-
-// addEvicting adds c. If there are too many, it closes the oldest connection of
-// the host that has the most. An honest handshake takes milliseconds, so the old
-// ones belong to other callers, and a host that floods this node closes its own
-// connections. addEvicting returns false if the set is closed, or if no
-// connection may be closed.
-func (s *conns) addEvicting(c net.Conn) (remove func(), ok bool) {
-	s.mu.Lock()
-	var out net.Conn
-	if s.max > 0 && len(s.order) >= s.max && !s.closed {
-		out = s.worst()
-		s.drop(out)
-	}
-	if ok = !s.closed && (s.max == 0 || len(s.order) < s.max); ok {
-		s.order = append(s.order, c)
-	}
-	s.mu.Unlock()
-	if out != nil {
-		_ = out.Close() // a callback of the connection may need the lock
-	}
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.drop(c) // does nothing if it was evicted
-	}, ok
-}
-
-// worst returns the oldest connection of the host that has the most, of those
-// that may be closed, and nil if there is none.
-func (s *conns) worst() net.Conn {
-	var candidates []net.Conn
-	count := map[string]int{}
-	for _, c := range s.order {
-		if s.spare == nil || !s.spare(c) {
-			candidates = append(candidates, c)
-			count[hostOf(c)]++
-		}
-	}
-	if len(candidates) == 0 {
-		return nil
-	}
-	return slices.MaxFunc(candidates, func(a, b net.Conn) int { return count[hostOf(a)] - count[hostOf(b)] })
-}
-
-func hostOf(c net.Conn) string {
-	addr := c.RemoteAddr()
-	if addr == nil {
-		return ""
-	}
-	host, _, err := net.SplitHostPort(addr.String())
-	if err != nil {
-		return addr.String()
-	}
-	return host
-}
-
-// drop takes c out of the set. The caller holds mu.
-func (s *conns) drop(c net.Conn) {
-	s.order = slices.DeleteFunc(s.order, func(o net.Conn) bool { return o == c })
-}
-
-// closeAll closes every connection and the set.
-func (s *conns) closeAll() {
-	s.mu.Lock()
-	s.closed = true
-	all := slices.Clone(s.order)
-	s.mu.Unlock()
-	for _, c := range all {
-		_ = c.Close()
-	}
-}

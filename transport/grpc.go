@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/connset"
 	"github.com/gatesync/gatesync/internal/platform"
 )
 
@@ -66,7 +67,7 @@ func (c caller) host() string {
 	if c.conn == nil {
 		return ""
 	}
-	return hostOf(c.conn)
+	return connset.HostOf(c.conn)
 }
 
 // isJoining reports whether a joiner waits for its answer.

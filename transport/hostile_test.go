@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/base/connset"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/testkit/output"
 	"github.com/gatesync/gatesync/testkit/poll"
@@ -290,9 +291,7 @@ func TestHalfOpenConnectionsHoldNobodyUp(t *testing.T) {
 			}
 		}
 	}
-	s.pending.mu.Lock()
-	pending := len(s.pending.order)
-	s.pending.mu.Unlock()
+	pending := len(s.pending.List())
 	if pending > s.cfg.MaxHandshakes {
 		t.Errorf("%d handshakes at once", pending)
 	}
@@ -301,20 +300,20 @@ func TestHalfOpenConnectionsHoldNobodyUp(t *testing.T) {
 
 // A host that floods the server pushes out its own handshakes, not those of others.
 func TestHandshakesOfAFloodPushOutTheirOwn(t *testing.T) {
-	s := conns{max: 4}
+	s := connset.Set{Max: 4}
 	conn := func(host string) *fakeConn { return &fakeConn{host: host} }
 	honest := conn("10.0.0.1")
-	if _, ok := s.addEvicting(honest); !ok {
+	if !s.Add(honest) {
 		t.Fatal("refused")
 	}
 	var flood []*fakeConn
 	for range 10 {
 		c := conn("10.6.6.6")
 		flood = append(flood, c)
-		s.addEvicting(c)
+		s.Add(c)
 	}
-	if honest.closed || !flood[0].closed || flood[9].closed || len(s.order) != 4 {
-		t.Errorf("honest %v, first %v, last %v, %d open", honest.closed, flood[0].closed, flood[9].closed, len(s.order))
+	if honest.closed || !flood[0].closed || flood[9].closed || len(s.List()) != 4 {
+		t.Errorf("honest %v, first %v, last %v, %d open", honest.closed, flood[0].closed, flood[9].closed, len(s.List()))
 	}
 }
 

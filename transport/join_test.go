@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/connset"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -111,7 +112,7 @@ func TestSlowStrangersKeepNoJoinerOut(t *testing.T) {
 			_, err := pb.NewJoinClient(cc).Join(asking, &pb.JoinRequest{Name: "slow"})
 			answers[i] <- err
 		}()
-		for !s.joiners.waits(i + 1) {
+		for !waits(s.joiners, i+1) {
 			if err := ctx.Err(); err != nil {
 				t.Fatal(err)
 			}
@@ -125,7 +126,7 @@ func TestSlowStrangersKeepNoJoinerOut(t *testing.T) {
 			t.Errorf("a joiner that waited for its answer: %v", err)
 		}
 	}
-	for s.joiners.waits(1) {
+	for waits(s.joiners, 1) {
 		if err := ctx.Err(); err != nil {
 			t.Fatal(err)
 		}
@@ -138,10 +139,8 @@ func TestSlowStrangersKeepNoJoinerOut(t *testing.T) {
 }
 
 // waits reports whether at least want joiners wait for their answers.
-func (s *conns) waits(want int) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, c := range s.order {
+func waits(s *connset.Set, want int) bool {
+	for _, c := range s.List() {
 		if isJoining(c) {
 			want--
 		}

@@ -2,27 +2,9 @@ package transport
 
 import (
 	"fmt"
-	"sync"
 
 	"github.com/gatesync/gatesync/cluster"
 )
-
-// liveConns holds the open connections with members. Safe for concurrent use.
-type liveConns struct{ all sync.Map }
-
-// add stores a connection until it is closed. It must be called before the
-// connection is used.
-func (l *liveConns) add(c *peerConn) {
-	l.all.Store(c, nil)
-	c.whenClosed(func() { l.all.Delete(c) })
-}
-
-func (l *liveConns) list() (all []*peerConn) {
-	for c := range l.all.Range {
-		all = append(all, c.(*peerConn))
-	}
-	return all
-}
 
 // stands judges an open connection by the present members and CAs. It returns nil
 // if the connection may stay.
@@ -44,7 +26,8 @@ func (s *Server) stands(c *peerConn) error {
 // connections it has closed. A connection that is in its handshake meanwhile
 // judges itself again when it is added.
 func (s *Server) Prune() (cut []cluster.NodeID) {
-	for _, c := range s.live.list() {
+	for _, conn := range s.live.List() {
+		c := conn.(*peerConn)
 		if s.stands(c) == nil {
 			continue
 		}

@@ -47,7 +47,7 @@ func (s *Server) connect(ctx context.Context, id cluster.NodeID, proto string) (
 	c, _, err := s.dialer().dial(platform.With(ctx, s.cfg.Host), addr, proto, id)
 	switch {
 	case err == nil:
-		s.live.add(c)
+		c.addTo(&s.live)
 		if err := s.stands(c); err != nil { // Prune has run during the handshake
 			_ = c.Close()
 			return nil, addr, err

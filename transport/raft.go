@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/connset"
 )
 
 // streamLayer is Raft's network on the port of this node. Its addresses are node
@@ -16,13 +17,13 @@ import (
 type streamLayer struct {
 	*handoff
 	server *Server
-	open   *conns          // sockets accepted: Raft's transport does not close them when it stops
+	open   *connset.Set    // sockets accepted: Raft's transport does not close them when it stops
 	ctx    context.Context // until Close: ends connection attempts, for Dial is not given a context
 	cancel context.CancelFunc
 }
 
 func newStreamLayer(s *Server) *streamLayer {
-	l := &streamLayer{handoff: newHandoff(idAddr(s.cfg.Self)), server: s, open: &conns{}}
+	l := &streamLayer{handoff: newHandoff(idAddr(s.cfg.Self)), server: s, open: &connset.Set{}}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
@@ -43,12 +44,10 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 
 // deliver passes an accepted connection to Raft.
 func (l *streamLayer) deliver(ctx context.Context, c *peerConn) {
-	remove, ok := l.open.addEvicting(c.NetConn())
-	if !ok {
+	if !c.addTo(l.open) {
 		_ = c.Close()
 		return
 	}
-	c.whenClosed(remove)
 	l.handoff.deliver(ctx, &raftConn{peerConn: c, member: l.server.cfg.Member})
 }
 
@@ -56,7 +55,7 @@ func (l *streamLayer) deliver(ctx context.Context, c *peerConn) {
 func (l *streamLayer) Close() error {
 	l.cancel()
 	_ = l.handoff.Close()
-	l.open.closeAll()
+	l.open.Close()
 	return nil
 }
 

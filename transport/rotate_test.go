@@ -161,7 +161,10 @@ func TestPruneCutsOnlyWhoIsOut(t *testing.T) {
 	}
 	// The node dials a closed connection again at once. It counts as open until it is refused.
 	poll.Until(t, "only the member's connection counts as open", func() bool {
-		left := s1.live.list()
+		var left []*peerConn
+		for _, c := range s1.live.List() {
+			left = append(left, c.(*peerConn))
+		}
 		return len(left) == 1 && left[0].peer == "n-2"
 	})
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/connset"
 	"github.com/gatesync/gatesync/internal/base/tasks"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Config holds the settings and the dependencies of a Server.
@@ -89,12 +89,12 @@ type Server struct {
 	toGRPC   *handoff
 	toJoin   *handoff
 	raft     *streamLayer
-	pending  *conns // handshakes
-	joiners  *conns
+	pending  *connset.Set // handshakes
+	joiners  *connset.Set
 	admitted admittedConns
 	refusals *Refusals
 	peers    peers
-	live     liveConns // of members, in both directions
+	live     connset.Set // of members, in both directions
 
 	running context.Context // until halt
 	halt    context.CancelFunc
@@ -144,7 +144,7 @@ func Listen(cfg Config) (*Server, error) {
 		cfg: cfg, listener: l, refusals: refusals,
 		members: newMemberServer(cfg.Member, refusals, windowFor(cfg.MemoryBudget)), joins: newJoinServer(),
 		toGRPC: newHandoff(l.Addr()), toJoin: newHandoff(l.Addr()),
-		pending: &conns{max: cfg.MaxHandshakes}, joiners: &conns{max: cfg.MaxJoins, spare: isJoining},
+		pending: &connset.Set{Max: cfg.MaxHandshakes}, joiners: &connset.Set{Max: cfg.MaxJoins, Spare: isJoining},
 	}
 	s.running, s.halt = context.WithCancel(context.Background())
 	s.raft = newStreamLayer(s)
@@ -205,7 +205,7 @@ func (s *Server) Close() error {
 // shut closes everything that blocks. It may be called more than once.
 func (s *Server) shut() {
 	_ = s.listener.Close()
-	s.pending.closeAll()
+	s.pending.Close()
 	_ = s.raft.Close()
 	_ = s.toGRPC.Close()
 	_ = s.toJoin.Close()
@@ -217,36 +217,19 @@ func (s *Server) shut() {
 // accept takes connections and never waits for any of them.
 func (s *Server) accept() error {
 	retry := backoff.Backoff{First: 10 * time.Millisecond, Max: time.Second}
-	for {
-		c, err := s.listener.Accept()
-		if err != nil {
-			if s.running.Err() != nil {
-				return nil
-			}
-			if errors.Is(err, net.ErrClosed) {
-				return fmt.Errorf("listen on %s: %w", s.cfg.Listen, err)
-			}
-			// There are no file descriptors left, or the caller has given up.
-			// Both pass.
-			delay := retry.Next()
-			s.cfg.Log.Warn("cannot accept a connection, trying again", "error", err, "in", delay)
-			if wait.For(s.running, jitter(delay)) != nil {
-				return nil
-			}
-			continue
-		}
-		retry.Reset()
-		done, ok := s.pending.addEvicting(c)
-		if !ok {
-			_ = c.Close()
-			continue
-		}
-		if !s.tasks.Go(func() {
-			defer done()
-			s.admit(c)
-		}) {
-			_ = c.Close()
-			return nil
-		}
+	pause := func(err error) time.Duration {
+		delay := retry.Next()
+		s.cfg.Log.Warn("cannot accept a connection, trying again", "error", err, "in", delay)
+		return jitter(delay)
 	}
+	err := s.pending.Accept(s.running, s.listener, pause, func(c net.Conn) {
+		retry.Reset()
+		if !s.tasks.Go(func() { defer s.pending.Remove(c); s.admit(c) }) {
+			_ = c.Close()
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("listen on %s: %w", s.cfg.Listen, err)
+	}
+	return nil
 }

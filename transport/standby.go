@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/connset"
 	"github.com/gatesync/gatesync/internal/platform"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // protoStandby is the protocol between nodes that belong to no cluster yet: one question and one answer.
@@ -86,29 +86,18 @@ func (s *Standby) Run(ctx context.Context) {
 		<-ctx.Done()
 		_ = s.listener.Close()
 	})
-	open := &conns{max: maxStandbyConns}
-	for {
-		raw, err := s.listener.Accept()
-		if err != nil {
-			if wait.For(ctx, 100*time.Millisecond) != nil {
-				return
-			}
-			continue
-		}
-		done, ok := open.addEvicting(raw)
-		if !ok {
-			_ = raw.Close()
-			continue
-		}
+	open := &connset.Set{Max: maxStandbyConns}
+	pause := func(error) time.Duration { return 100 * time.Millisecond }
+	_ = open.Accept(ctx, s.listener, pause, func(raw net.Conn) { // only the end of ctx closes the listener
 		wg.Go(func() {
-			defer done()
+			defer open.Remove(raw)
 			defer raw.Close()
 			ctx, cancel := context.WithTimeout(ctx, standbyTimeout)
 			defer cancel()
 			defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
 			_ = s.serve(ctx, raw) // the caller reports a failure
 		})
-	}
+	})
 }
 
 func (s *Standby) serve(ctx context.Context, raw net.Conn) error {
@@ -121,7 +110,7 @@ func (s *Standby) serve(ctx context.Context, raw net.Conn) error {
 			return nil, nil // conf
 		}
 		if slices.Contains(hello.SupportedProtos, protoGRPC) || slices.Contains(hello.SupportedProtos, protoRaft) {
-			s.cfg.Called(hostOf(raw))
+			s.cfg.Called(connset.HostOf(raw))
 		}
 		// A TLS alert would tell the caller that the address is wrong.
 		return nil, errors.Join(net.ErrClosed, raw.Close())

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/connset"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -95,41 +95,30 @@ func (r *Receiver) Listen(ctx context.Context, ln net.Listener, id *transport.Id
 	defer context.AfterFunc(ctx, func() { _ = ln.Close() })()
 	a := &acceptor{
 		r: r, conf: transport.TargetServer(id),
-		unauthenticated: unauthenticatedConns{limit: maxUnauthenticated}, sessions: make(chan struct{}, maxSessions),
+		unauthenticated: connset.Set{Max: maxUnauthenticated}, sessions: make(chan struct{}, maxSessions),
 	}
 	var handlers sync.WaitGroup
 	defer handlers.Wait()
-	for {
-		raw, err := ln.Accept()
-		if err != nil {
-			if ctx.Err() != nil {
-				return nil
-			}
-			if errors.Is(err, net.ErrClosed) {
-				return err
-			}
-			r.cfg.Log.Warn("cannot accept a connection", "err", err)
-			if wait.For(ctx, time.Second) != nil { // probably there are no file descriptors left
-				return nil
-			}
-			continue
-		}
-		a.unauthenticated.add(raw)
-		handlers.Go(func() { a.handle(ctx, raw) })
+	pause := func(err error) time.Duration {
+		r.cfg.Log.Warn("cannot accept a connection", "err", err)
+		return time.Second
 	}
+	return a.unauthenticated.Accept(ctx, ln, pause, func(raw net.Conn) {
+		handlers.Go(func() { a.handle(ctx, raw) })
+	})
 }
 
 // acceptor authenticates and serves the connections to a listening target.
 type acceptor struct {
 	r               *Receiver
 	conf            *tls.Config
-	unauthenticated unauthenticatedConns
+	unauthenticated connset.Set   // have not presented the token yet
 	sessions        chan struct{} // one element for each
 }
 
 // handle serves one connection.
 func (a *acceptor) handle(ctx context.Context, raw net.Conn) {
-	defer a.unauthenticated.remove(raw)
+	defer a.unauthenticated.Remove(raw)
 	logger := a.r.cfg.Log.With("from", raw.RemoteAddr().String())
 	if err := raw.SetDeadline(time.Now().Add(greetingTimeout)); err != nil {
 		_ = raw.Close()
@@ -145,7 +134,7 @@ func (a *acceptor) handle(ctx context.Context, raw net.Conn) {
 	defer func() { release() }()
 	notable := a.r.notable.Load()
 	err := a.r.serve(ctx, c, func() error {
-		if !a.unauthenticated.remove(raw) {
+		if !a.unauthenticated.Remove(raw) {
 			return net.ErrClosed
 		}
 		known = true

@@ -40,6 +40,7 @@ var level = map[string]int{
 	"internal/policy/loss":          1,
 	"internal/base/await":           1,
 	"internal/base/periodic":        1,
+	"internal/base/connset":         1,
 	"proto":                         1,
 	"vfs":                           1,
 	"config":                        1,

@@ -1,0 +1,2 @@
+// Package connset accepts connections, and bounds how many of them are open.
+package connset
