@@ -62,7 +62,7 @@ func LoadIdentity(f Files) (*Identity, error) {
 func (i *Identity) Reload() error {
 	i.reload.Lock()
 	defer i.reload.Unlock()
-	m, err := readMaterial(i.files)
+	m, err := readMaterial(i.files, nil, nil)
 	if err != nil {
 		return err
 	}
@@ -70,14 +70,17 @@ func (i *Identity) Reload() error {
 	return nil
 }
 
-func readMaterial(f Files) (*keyMaterial, error) {
-	caPEM, err := os.ReadFile(f.CA)
-	if err != nil {
-		return nil, fmt.Errorf("read the CA: %w", err)
+// readMaterial reads the files. A caPEM or certPEM that is not empty stands for the content of its file.
+func readMaterial(f Files, caPEM, certPEM []byte) (_ *keyMaterial, err error) {
+	if len(caPEM) == 0 {
+		if caPEM, err = os.ReadFile(f.CA); err != nil {
+			return nil, fmt.Errorf("read the CA: %w", err)
+		}
 	}
-	certPEM, err := os.ReadFile(f.Cert)
-	if err != nil {
-		return nil, fmt.Errorf("read this node's certificate: %w", err)
+	if len(certPEM) == 0 {
+		if certPEM, err = os.ReadFile(f.Cert); err != nil {
+			return nil, fmt.Errorf("read this node's certificate: %w", err)
+		}
 	}
 	keyPEM, err := os.ReadFile(f.Key)
 	if err != nil {
@@ -206,7 +209,7 @@ func WriteIdentity(f Files, caPEM, certPEM, keyPEM []byte) error {
 // WriteRenewed replaces the CA file and the certificate, if given, and flushes
 // them to disk. Reload reads them. It writes only what could be loaded.
 func WriteRenewed(f Files, caPEM, certPEM []byte) error {
-	if err := fits(f, caPEM, certPEM); err != nil {
+	if _, err := readMaterial(f, caPEM, certPEM); err != nil {
 		return fmt.Errorf("the new certificate or CA is not taken: %w", err)
 	}
 	if len(caPEM) > 0 {
@@ -220,26 +223,6 @@ func WriteRenewed(f Files, caPEM, certPEM []byte) error {
 		return nil
 	}
 	return writeFile(f.Cert, certPEM, 0o644)
-}
-
-// fits checks new content of the files; "" stands for the present content.
-func fits(f Files, caPEM, certPEM []byte) (err error) {
-	if len(caPEM) == 0 {
-		if caPEM, err = os.ReadFile(f.CA); err != nil {
-			return err
-		}
-	}
-	if len(certPEM) == 0 {
-		if certPEM, err = os.ReadFile(f.Cert); err != nil {
-			return err
-		}
-	}
-	keyPEM, err := os.ReadFile(f.Key)
-	if err != nil {
-		return err
-	}
-	_, err = fitting(f, caPEM, certPEM, keyPEM)
-	return err
 }
 
 // Bundle puts certificates into one CA file, each once, in their order.

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -29,22 +30,30 @@ func DialJoin(ctx context.Context, addr string, tok Token) (*grpc.ClientConn, er
 }
 
 func dialJoin(ctx context.Context, addr string, tok Token) (*peerConn, error) {
-	conf := clientConfig(protoJoin)
-	conf.VerifyConnection = func(cs tls.ConnectionState) error {
+	c, _, err := shakeAsJoiner(ctx, defaultHandshakeTimeout, addr, func(cs tls.ConnectionState) error {
 		if err := checkJoinProtocol(addr, cs); err != nil {
 			return err
 		}
 		return verifyFingerprint(addr, cs.PeerCertificates, tok.Fingerprint)
-	}
-	c, g, err := shake(ctx, defaultHandshakeTimeout, addr, "", conf)
+	})
+	return c, err
+}
+
+// shakeAsJoiner connects without a certificate. It fails if verify refuses the member, or the member this node.
+func shakeAsJoiner(ctx context.Context, timeout time.Duration, addr string, verify func(tls.ConnectionState) error) (
+	*peerConn, greeting, error,
+) {
+	conf := clientConfig(protoJoin)
+	conf.VerifyConnection = verify
+	c, g, err := shake(ctx, timeout, addr, "", conf)
 	if err != nil {
-		return nil, err
+		return nil, g, err
 	}
 	if err := verdictError(addr, g); err != nil {
 		_ = c.Close()
-		return nil, err
+		return nil, g, err
 	}
-	return &peerConn{Conn: c}, nil
+	return &peerConn{Conn: c}, g, nil
 }
 
 func checkJoinProtocol(addr string, cs tls.ConnectionState) error {

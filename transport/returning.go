@@ -25,26 +25,18 @@ func (s *Server) DialReturn(ctx context.Context, addr string) (*grpc.ClientConn,
 }
 
 func (s *Server) dialReturn(ctx context.Context, addr string) (*peerConn, error) {
-	conf := clientConfig(protoJoin)
-	conf.VerifyConnection = func(cs tls.ConnectionState) error {
+	c, g, err := shakeAsJoiner(platform.With(ctx, s.cfg.Host), s.cfg.HandshakeTimeout, addr, func(cs tls.ConnectionState) error {
 		_, chain, err := s.currentVerifier().identify(addr, cs.PeerCertificates, x509.ExtKeyUsageServerAuth)
 		if err != nil {
 			return err
 		}
 		return dates(addr, nameOf(chain[0]), chain, s.cfg.Now(), time.Time{})
+	})
+	if err == nil && g.Cluster != s.cfg.ClusterID {
+		_ = c.Conn.Close() // with TLS's farewell
+		return nil, &WrongClusterError{Addr: addr, Ours: s.cfg.ClusterID, Theirs: g.Cluster}
 	}
-	c, g, err := shake(platform.With(ctx, s.cfg.Host), s.cfg.HandshakeTimeout, addr, "", conf)
-	if err != nil {
-		return nil, err
-	}
-	if err = verdictError(addr, g); err == nil && g.Cluster != s.cfg.ClusterID {
-		err = &WrongClusterError{Addr: addr, Ours: s.cfg.ClusterID, Theirs: g.Cluster}
-	}
-	if err != nil {
-		_ = c.Close()
-		return nil, err
-	}
-	return &peerConn{Conn: c}, nil
+	return c, err
 }
 
 func (s *Server) currentVerifier() verifier {

@@ -137,18 +137,14 @@ type SecretCall func(conn *grpc.ClientConn, proof []byte) (token string, memberP
 // Redeem accepts any certificate, and returns the token only if the member proves that its
 // cluster has the secret. The token then names the CA.
 func (s Secret) Redeem(ctx context.Context, addr string, call SecretCall) (Token, error) {
-	conf := clientConfig(protoJoin)
-	conf.VerifyConnection = func(cs tls.ConnectionState) error { return checkJoinProtocol(addr, cs) }
-	c, g, err := shake(ctx, defaultHandshakeTimeout, addr, "", conf)
+	pc, g, err := shakeAsJoiner(ctx, defaultHandshakeTimeout, addr, func(cs tls.ConnectionState) error {
+		return checkJoinProtocol(addr, cs)
+	})
 	if err != nil {
 		return Token{}, err
 	}
-	pc := &peerConn{Conn: c}
 	defer func() { _ = pc.Close() }()
-	if err := verdictError(addr, g); err != nil {
-		return Token{}, err
-	}
-	binding, err := bindingOf(c)
+	binding, err := bindingOf(pc.Conn)
 	if err != nil {
 		return Token{}, err
 	}
