@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -38,18 +39,20 @@ type ticket struct {
 	number uint64
 }
 
-// answer is the stream with an observer's replies. Closing release ends it.
-type answer struct {
-	stream  grpc.BidiStreamingServer[pb.RemoteAnswer, pb.AnswerResponse]
-	release chan struct{}
+// answerStream has an observer's replies to one call.
+type answerStream = grpc.BidiStreamingServer[pb.RemoteAnswer, pb.AnswerResponse]
+
+// openCall is a call that waits for an observer's answer.
+type openCall struct {
+	answer chan answerStream // has room for the one stream
+	ended  <-chan struct{}   // ends that stream
 }
 
 // children are the observers that wait for calls from this node. The zero value has none.
 type children struct {
-	byID    sync.Map // cluster.NodeID to *child
-	mu      sync.Mutex
-	last    uint64
-	waiting map[ticket]chan answer
+	byID    sync.Map      // cluster.NodeID to *child
+	last    atomic.Uint64 // the number of the newest ticket
+	waiting sync.Map      // ticket to openCall
 }
 
 func (cs *children) find(id cluster.NodeID) *child {
@@ -58,46 +61,13 @@ func (cs *children) find(id cluster.NodeID) *child {
 	return c
 }
 
-func (cs *children) issue(id cluster.NodeID) (ticket, <-chan answer) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if cs.waiting == nil {
-		cs.waiting = map[ticket]chan answer{}
-	}
-	cs.last++
-	t := ticket{id, cs.last}
-	cs.waiting[t] = make(chan answer, 1)
-	return t, cs.waiting[t]
-}
-
-// redeem hands an answer to the call that waits for it, and reports whether there is one.
-func (cs *children) redeem(t ticket, a answer) bool {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	ch, ok := cs.waiting[t]
-	if ok {
-		delete(cs.waiting, t)
-		ch <- a
-	}
-	return ok
-}
-
-// withdraw forgets a ticket, and ends an answer that has come too late.
-func (cs *children) withdraw(t ticket, answers <-chan answer) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	delete(cs.waiting, t)
-	select {
-	case a := <-answers:
-		close(a.release)
-	default:
-	}
-}
-
 // call gives a call to an observer, and passes on its replies.
 func (cs *children) call(ctx context.Context, c *child, call *pb.RemoteCall, reply replyFunc) error {
-	t, answers := cs.issue(c.id)
-	defer cs.withdraw(t, answers)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	t, open := ticket{c.id, cs.last.Add(1)}, openCall{answer: make(chan answerStream, 1), ended: ctx.Done()}
+	cs.waiting.Store(t, open)
+	defer cs.waiting.Delete(t)
 	call = proto.CloneOf(call)
 	call.Ticket = t.number
 	timeout := time.After(answerTimeout)
@@ -105,8 +75,8 @@ func (cs *children) call(ctx context.Context, c *child, call *pb.RemoteCall, rep
 		select {
 		case calls <- call:
 			calls = nil
-		case a := <-answers:
-			return passOn(ctx, a, reply)
+		case stream := <-open.answer:
+			return passOn(stream, reply)
 		case <-c.gone:
 			return status.Error(codes.Unavailable, "the observer has disconnected")
 		case <-timeout:
@@ -117,12 +87,9 @@ func (cs *children) call(ctx context.Context, c *child, call *pb.RemoteCall, rep
 	}
 }
 
-func passOn(ctx context.Context, a answer, reply replyFunc) error {
-	release := sync.OnceFunc(func() { close(a.release) })
-	defer release()
-	defer context.AfterFunc(ctx, release)() // which ends Recv
+func passOn(stream answerStream, reply replyFunc) error {
 	for {
-		m, err := a.stream.Recv()
+		m, err := stream.Recv()
 		switch {
 		case err != nil:
 			return status.Error(codes.Unavailable, "the observer has disconnected")
@@ -163,15 +130,17 @@ func (s *memberService) Answer(stream grpc.BidiStreamingServer[pb.RemoteAnswer, 
 	if err != nil {
 		return err
 	}
-	a := answer{stream, make(chan struct{})}
-	if !s.router.children.redeem(ticket{id, first.GetTicket()}, a) {
+	waiting, _ := s.router.children.waiting.LoadAndDelete(ticket{id, first.GetTicket()})
+	open, ok := waiting.(openCall)
+	if !ok {
 		return status.Error(codes.NotFound, "no call waits for this answer")
 	}
+	open.answer <- stream
 	if err := stream.Send(&pb.AnswerResponse{}); err != nil {
 		return err
 	}
 	select {
-	case <-a.release:
+	case <-open.ended:
 	case <-stream.Context().Done():
 	}
 	return nil
