@@ -71,9 +71,6 @@ func (l *shareUpload) run(ctx context.Context, open func(manifest.Digest) (io.Re
 
 // release gives the parcels up. By now all offers are answered and run has returned.
 func (l *shareUpload) release() {
-	if l == nil {
-		return
-	}
 	for _, name := range l.parcels {
 		l.share.Release(name, !l.unread.Load())
 	}

@@ -3,7 +3,7 @@ package fallback
 import (
 	"context"
 	"slices"
-	"sync/atomic"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -51,81 +51,51 @@ func (p *Push) Spread(ctx context.Context, blobs []manifest.BlobRef, bases manif
 	// answers has room for all nodes, so no goroutine waits to deliver its result.
 	s := &spreadCall{push: p, plan: plan, upload: p.newShareUpload(plan, nodes), answers: make(chan nodeResult, len(nodes)+1)}
 	s.ctx, s.cancel = context.WithCancel(p.ctx)
-	s.start(nodes)
-	return s.gather(ctx, append(nodes, p.self), enough)
+	all := append(slices.Clone(nodes), p.self)
+	if !p.tasks.Go(func() { s.run(nodes) }) {
+		for _, node := range all {
+			s.answers <- nodeResult{node: node, err: ErrClosed}
+		}
+	}
+	return s.gather(ctx, all, enough)
 }
 
 // spreadCall is one call of Spread. It has a goroutine for each node, one that writes
 // parcels, and one that makes deltas. They may run on after Spread has returned.
 type spreadCall struct {
-	push          *Push
-	plan          []laneBatches
-	upload        *shareUpload // nil if nothing goes through the share
-	answers       chan nodeResult
-	ctx           context.Context // of the transfers
-	cancel        context.CancelFunc
-	running       atomic.Int64
-	retainsDeltas bool // keeps the deltas that were made for this call
+	push    *Push
+	plan    []laneBatches
+	upload  *shareUpload // nil if nothing goes through the share
+	answers chan nodeResult
+	ctx     context.Context // of the transfers
+	cancel  context.CancelFunc
 }
 
-// start starts the flush of the own store, the upload to the share, and the transfers.
-func (s *spreadCall) start(nodes []cluster.NodeID) {
+// run flushes the own store, uploads to the share and sends to the nodes, all at the same time. Then it cleans up.
+func (s *spreadCall) run(nodes []cluster.NodeID) {
 	p := s.push
-	s.running.Store(1) // for start itself, so that the call cannot end before everything has started
-	defer s.goroutineEnded()
-	if s.upload != nil && !s.spawn(func() { s.upload.run(s.ctx, p.open) }) {
-		s.cancel() // the Push is closed, so nothing will be written; do not wait for it
+	var running sync.WaitGroup
+	if s.upload != nil {
+		defer s.upload.release()
+		running.Go(func() { s.upload.run(s.ctx, p.open) })
 	}
 	if batches := largeDeltaBatches(s.plan); len(batches) > 0 && len(nodes) > 0 {
-		s.retainsDeltas = true
-		p.deltas.retainers.Add(1)
-		if !s.spawn(func() { p.makeLargeDeltas(s.ctx, batches) }) {
-			s.cancel()
-		}
+		p.deltas.retainers.Add(1) // keeps the deltas that are made for this call
+		defer p.deltas.retainers.Add(-1)
+		running.Go(func() { p.makeLargeDeltas(s.ctx, batches) })
 	}
-	s.runFor(p.self, func() (string, error) { return p.store.ID(), p.store.Flush() })
 	for _, node := range nodes {
-		s.runFor(node, func() (string, error) {
+		running.Go(func() {
 			store, err := p.sendTo(s.ctx, node, s.plan, s.upload)
 			if err != nil && s.upload != nil {
 				s.upload.unread.Store(true)
 			}
-			return store, err
+			s.answers <- nodeResult{node, store, err}
 		})
 	}
-}
-
-// runFor runs the part of one node and delivers its answer.
-func (s *spreadCall) runFor(node cluster.NodeID, do func() (string, error)) {
-	if !s.spawn(func() {
-		store, err := do()
-		s.answers <- nodeResult{node, store, err}
-	}) {
-		s.answers <- nodeResult{node: node, err: ErrClosed}
-	}
-}
-
-func (s *spreadCall) spawn(do func()) bool {
-	s.running.Add(1)
-	begun := s.push.tasks.Go(func() {
-		defer s.goroutineEnded()
-		do()
-	})
-	if !begun {
-		s.goroutineEnded()
-	}
-	return begun
-}
-
-// goroutineEnded is called at the end of each goroutine. The last one cleans up.
-func (s *spreadCall) goroutineEnded() {
-	if s.running.Add(-1) == 0 {
-		s.cancel()
-		s.upload.release()
-		if s.retainsDeltas {
-			s.push.deltas.retainers.Add(-1)
-		}
-	}
+	s.answers <- nodeResult{p.self, p.store.ID(), p.store.Flush()}
+	running.Wait()
+	s.cancel()
 }
 
 // gather collects one answer from each node until there are enough.
