@@ -2,28 +2,23 @@ package fallback
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// blobReader reads one blob from a stream of pieces. The store pulls, so a slow disk
-// slows the sender down and nothing is buffered in between. Every piece is checked
-// before it is used.
-type blobReader struct {
+// pieceChecker checks each piece of one blob before it is used.
+type pieceChecker struct {
 	ref  manifest.BlobRef
-	next func() (*pb.Piece, error) // returns the next piece; its errors end the stream
-	size int64                     // of the content, or of the delta that comes instead
-	form uint32                    // of the delta
-	base []byte                    // of the delta
-
-	data   []byte // accepted and not yet read
-	got    int64  // accepted so far
-	broken bool   // the sender gave this blob up
-	fatal  error  // the stream cannot be continued
+	size int64  // of the content, or of the delta that comes instead
+	form uint32 // of the delta
+	base []byte // of the delta
+	got  int64  // accepted so far
 }
 
 // blobReceiver receives one blob and stores it. It is used for that blob only.
@@ -36,53 +31,59 @@ type blobReceiver struct {
 	count     *traffic
 }
 
-// take receives the blob that begins with first, and stores it unless it is here.
+// take receives the blob whose first piece is next, and stores it unless it is here.
 // blobErr concerns this blob alone: the stream is at the next blob and can go on, and
 // after a *wholeNeededError the blob can be sent whole. streamErr ends the stream.
 func (t *blobReceiver) take(first *pb.Piece) (blobErr, streamErr error) {
 	if first.GetForm() != formWhole {
 		return t.takeDelta(first)
 	}
-	r := &blobReader{ref: t.ref, next: t.next, size: t.ref.Size}
 	begun := int64(0)
 	if o := first.GetOffset(); o > 0 && o == t.partial && o < t.ref.Size {
-		begun, r.got = o, o
+		begun = o
 	}
-	r.accept(first)
-	stored := false
-	if r.fatal == nil && !r.broken && !t.push.store.Has(t.ref.Digest) {
-		if begun > 0 {
-			w := t.keepAliveUntilRead(r)
-			blobErr = asWholeNeeded(t.push.store.PutRest(t.ref, begun, w), blob.ErrNotBegun, blob.ErrMismatch)
-			w.stop()
-		} else {
-			blobErr = t.push.store.PutKnown(t.ref, r)
+	return t.read(pieceChecker{ref: t.ref, size: t.ref.Size, got: begun}, func(r io.Reader) error {
+		if begun == 0 {
+			return t.push.store.PutKnown(t.ref, r)
 		}
-		stored = blobErr == nil
-	}
-	r.drain()
-	if r.fatal != nil {
-		return nil, r.fatal
-	}
-	if r.broken {
-		return fmt.Errorf("blob %s: %w", t.ref.Digest.Short(), errBroken), nil
-	}
-	if stored {
-		t.count.arrived(t.ref.Size, false)
-	}
-	return blobErr, nil
+		w := t.keepAliveUntilRead(r)
+		defer w.stop()
+		return asWholeNeeded(t.push.store.PutRest(t.ref, begun, w), blob.ErrNotBegun, blob.ErrMismatch)
+	})
 }
 
-// accept checks that a piece is the expected one.
-func (r *blobReader) accept(p *pb.Piece) {
+// read passes the data of the pieces to store, unless the blob is here. The store pulls, so a slow disk
+// slows the sender down and nothing is buffered in between.
+func (t *blobReceiver) read(check pieceChecker, store func(io.Reader) error) (blobErr, streamErr error) {
+	data := pieces.NewReader(func() ([]byte, error) {
+		p, err := t.next()
+		if err != nil {
+			return nil, err
+		}
+		return check.accept(p)
+	})
+	_, err := data.Read(nil) // checks the first piece
+	if (err == nil || errors.Is(err, io.EOF)) && !t.push.store.Has(t.ref.Digest) {
+		if blobErr = store(data); blobErr == nil {
+			t.count.arrived(t.ref.Size, check.form != formWhole)
+		}
+	}
+	// The rest is read, so that the next piece belongs to the next blob.
+	if _, err = io.Copy(io.Discard, data); errors.Is(err, errBroken) {
+		return fmt.Errorf("blob %s: %w", t.ref.Digest.Short(), err), nil
+	}
+	return blobErr, err
+}
+
+// accept checks that a piece is the expected one, and returns its data. The last one comes with io.EOF.
+func (r *pieceChecker) accept(p *pb.Piece) ([]byte, error) {
 	n := int64(len(p.GetData()))
 	var what string
 	switch {
 	case !bytes.Equal(p.GetDigest(), r.ref.Digest[:]):
 		what = "the pieces of two blobs are interleaved"
 	case p.GetBroken():
-		r.broken = true
-		return
+		return nil, errBroken // the sender gave this blob up
 	case p.GetSize() != r.ref.Size:
 		what = fmt.Sprintf("a piece says that its blob has %d bytes, announced were %d", p.GetSize(), r.ref.Size)
 	case p.GetForm() != r.form || r.form != formWhole && (p.GetLength() != r.size || !bytes.Equal(p.GetBase(), r.base)):
@@ -97,49 +98,10 @@ func (r *blobReader) accept(p *pb.Piece) {
 		what = "an empty piece"
 	}
 	if what != "" {
-		r.fatal = &ProtocolError{What: fmt.Sprintf("blob %s: %s", r.ref.Digest.Short(), what)}
-		return
+		return nil, &ProtocolError{What: fmt.Sprintf("blob %s: %s", r.ref.Digest.Short(), what)}
 	}
-	r.data = p.GetData()
-	r.got += n
-}
-
-// more makes data available. It returns false at the end of the blob, for any reason.
-func (r *blobReader) more() bool {
-	for len(r.data) == 0 {
-		if r.fatal != nil || r.broken || r.got == r.size {
-			return false
-		}
-		p, err := r.next()
-		if err != nil {
-			r.fatal = err
-			return false
-		}
-		r.accept(p)
+	if r.got += n; r.got == r.size {
+		return p.GetData(), io.EOF
 	}
-	return true
-}
-
-// Read implements io.Reader for the store.
-func (r *blobReader) Read(b []byte) (int, error) {
-	if !r.more() {
-		switch {
-		case r.fatal != nil:
-			return 0, r.fatal
-		case r.broken:
-			return 0, errBroken
-		}
-		return 0, io.EOF
-	}
-	n := copy(b, r.data)
-	r.data = r.data[n:]
-	return n, nil
-}
-
-// drain reads the rest of the blob, so that the next piece belongs to the next blob.
-func (r *blobReader) drain() {
-	r.data = nil
-	for r.more() {
-		r.data = nil
-	}
+	return p.GetData(), nil
 }

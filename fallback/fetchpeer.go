@@ -194,7 +194,7 @@ func (a *peerFetch) message() error {
 
 // blob stores the blob whose first piece is next.
 func (a *peerFetch) blob() error {
-	first, _ := a.piece()
+	first := a.pieces[0]
 	q, err := a.find(first.GetDigest())
 	if err != nil {
 		return err

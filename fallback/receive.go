@@ -210,7 +210,7 @@ func (r *receiver) refuse(batch uint64, why error) error {
 
 // blob stores the blob whose first piece is next.
 func (r *receiver) blob() error {
-	first, _ := r.piece()
+	first := r.pieces[0]
 	d, err := manifest.DigestFromBytes(first.GetDigest())
 	if err != nil {
 		return &ProtocolError{What: err.Error()}

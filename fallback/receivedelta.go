@@ -40,29 +40,15 @@ func (t *blobReceiver) takeDelta(first *pb.Piece) (blobErr, streamErr error) {
 	if err != nil || first.GetForm() > formCopies || n <= 0 || n > maxDelta || n >= t.ref.Size {
 		return nil, &ProtocolError{What: fmt.Sprintf("blob %s: an impossible delta", t.ref.Digest.Short())}
 	}
-	r := &blobReader{ref: t.ref, next: t.next, size: n, form: first.GetForm(), base: first.GetBase()}
-	in := &spool{dir: t.push.deltas.dir, most: n}
-	defer in.Close()
-	r.accept(first)
-	if r.fatal == nil && !r.broken && !t.push.store.Has(t.ref.Digest) {
-		_, err = io.CopyBuffer(struct{ io.Writer }{in}, struct{ io.Reader }{r}, make([]byte, min(n, 64<<10)))
-	}
-	r.drain()
-	switch {
-	case r.fatal != nil:
-		return nil, r.fatal
-	case r.broken:
-		return fmt.Errorf("blob %s: %w", t.ref.Digest.Short(), errBroken), nil
-	case err != nil: // of the temporary file; the disk is probably full
-		return &wholeNeededError{err}, nil
-	case in.size < n:
-		return nil, nil // the blob was already here
-	}
-	err = asWholeNeeded(t.patch(first.GetForm(), base, in), delta.ErrMalformed, delta.ErrShort, blob.ErrMismatch, blob.ErrNotFound, blob.ErrCorrupt)
-	if err == nil {
-		t.count.arrived(t.ref.Size, true)
-	}
-	return err, nil
+	return t.read(pieceChecker{ref: t.ref, size: n, form: first.GetForm(), base: first.GetBase()}, func(r io.Reader) error {
+		in := &spool{dir: t.push.deltas.dir, most: n}
+		defer in.Close()
+		if _, err := io.CopyBuffer(in, r, make([]byte, min(n, 64<<10))); err != nil {
+			return &wholeNeededError{err} // unless the stream has failed, the disk is probably full
+		}
+		return asWholeNeeded(t.patch(first.GetForm(), base, in),
+			delta.ErrMalformed, delta.ErrShort, blob.ErrMismatch, blob.ErrNotFound, blob.ErrCorrupt)
+	})
 }
 
 // patch applies the delta and stores the content.
