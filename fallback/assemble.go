@@ -46,7 +46,7 @@ func (t *blobReceiver) take(first *pb.Piece) (blobErr, streamErr error) {
 		if begun == 0 {
 			return t.push.store.PutKnown(t.ref, r)
 		}
-		w := t.keepAliveUntilRead(r)
+		w := slowReader{r, t.push.keepingAlive(t.keepAlive)}
 		defer w.stop()
 		return asWholeNeeded(t.push.store.PutRest(t.ref, begun, w), blob.ErrNotBegun, blob.ErrMismatch)
 	})

@@ -92,16 +92,12 @@ func (t *blobReceiver) patch(form uint32, base manifest.Digest, in *spool) error
 
 // awaitSlot waits until a delta may be applied; only a few are at a time.
 func (t *blobReceiver) awaitSlot() error {
-	tick := time.Tick(t.push.limits.switchTimeout / 3)
-	for {
-		select {
-		case t.push.deltas.slots <- struct{}{}:
-			return nil
-		case <-tick:
-			t.keepAlive()
-		case <-t.push.ctx.Done():
-			return ErrClosed
-		}
+	defer t.push.keepingAlive(t.keepAlive)()
+	select {
+	case t.push.deltas.slots <- struct{}{}:
+		return nil
+	case <-t.push.ctx.Done():
+		return ErrClosed
 	}
 }
 
@@ -135,13 +131,13 @@ type slowReader struct {
 	stop func() // waits until the messages have ended
 }
 
-func (t *blobReceiver) keepAliveUntilRead(r io.Reader) slowReader {
-	stop := periodic.InBackground(context.Background(), func(ctx context.Context) {
-		for wait.For(ctx, t.push.limits.switchTimeout/3) == nil {
-			t.keepAlive()
+// keepingAlive calls keepAlive from time to time on another goroutine, until stop has returned.
+func (p *Push) keepingAlive(keepAlive func()) (stop func()) {
+	return periodic.InBackground(context.Background(), func(ctx context.Context) {
+		for wait.For(ctx, p.limits.switchTimeout/3) == nil {
+			keepAlive()
 		}
 	})
-	return slowReader{r, stop}
 }
 
 // Read implements io.Reader.

@@ -147,29 +147,17 @@ func (s *server) answer(ctx context.Context, cut *cutter, r *pb.FetchRequest, de
 // prepare makes the delta that is sent next, and meanwhile tells the caller that this
 // node is still working.
 func (s *server) prepare(ctx context.Context, o outgoingBlob, deliver func(*pb.FetchResponse) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(s.push.ctx, cancel)()
-	ready := make(chan struct{})
-	if !s.push.tasks.Go(func() {
-		defer close(ready)
-		s.push.deltas.release(s.push.deltas.get(ctx, o.ref, o.base))
-	}) {
-		return ErrClosed
-	}
-	beat := time.Tick(s.push.limits.switchTimeout / 3)
-	for {
-		select {
-		case <-ready:
-			return nil
-		case <-beat:
-			if err := deliver(&pb.FetchResponse{}); err != nil {
-				cancel()
-				<-ready
-				return err
-			}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(s.push.ctx, func() { cancel(ErrClosed) })()
+	stop := s.push.keepingAlive(func() {
+		if err := deliver(&pb.FetchResponse{}); err != nil {
+			cancel(err)
 		}
-	}
+	})
+	s.push.deltas.release(s.push.deltas.get(ctx, o.ref, o.base))
+	stop()
+	return context.Cause(ctx)
 }
 
 var errStalled = errors.New("no progress")
