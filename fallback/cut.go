@@ -9,13 +9,6 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// outgoingBlob is a blob that is to be sent.
-type outgoingBlob struct {
-	ref     manifest.BlobRef
-	base    manifest.Digest // the receiver has it, so a delta can be sent; zero: send the content
-	partial int64           // bytes of the content that the receiver already has
-}
-
 // cutter cuts blobs into pieces: several small blobs for one message, or many messages
 // for a large blob. It is for one goroutine.
 type cutter struct {
@@ -38,14 +31,14 @@ type cutter struct {
 
 // fill takes blobs from the queue until a message is full. The pieces and their packed
 // data are valid until the next call. A blob leaves the queue with its last piece.
-func (c *cutter) fill(queue *[]outgoingBlob) (pieces []*pb.Piece, packed []byte) {
+func (c *cutter) fill(queue *[]blobInfo) (pieces []*pb.Piece, packed []byte) {
 	if c.buf == nil {
 		c.buf = make([]byte, c.limiter.piece())
 	}
 	used := 0
 	for len(*queue) > 0 && used < len(c.buf) {
 		o := (*queue)[0]
-		if len(pieces) > 0 && c.cur == nil && c.deltas.slowToMake(o.ref, o.base) {
+		if len(pieces) > 0 && c.cur == nil && c.deltas.slowToMake(o.BlobRef, o.base) {
 			break // the caller may want to make the delta first
 		}
 		err := c.begin(o)
@@ -54,7 +47,7 @@ func (c *cutter) fill(queue *[]outgoingBlob) (pieces []*pb.Piece, packed []byte)
 			break // it starts a new message
 		}
 		n := int(min(room, c.length-c.off))
-		p := &pb.Piece{Digest: o.ref.Digest[:], Size: o.ref.Size, Offset: c.off, Data: c.buf[used : used+n]}
+		p := &pb.Piece{Digest: o.Digest[:], Size: o.Size, Offset: c.off, Data: c.buf[used : used+n]}
 		if c.delta != nil {
 			p.Form, p.Base, p.Length = c.delta.form, c.delta.kin.base[:], c.length
 		}
@@ -63,13 +56,13 @@ func (c *cutter) fill(queue *[]outgoingBlob) (pieces []*pb.Piece, packed []byte)
 			last, err = c.read(p.Data)
 		}
 		if err != nil {
-			p = broken(o.ref)
+			p = broken(o.BlobRef)
 		} else {
 			used += n
 		}
 		pieces = append(pieces, p)
 		if last {
-			c.sent.arrived(o.ref.Size, c.delta != nil)
+			c.sent.arrived(o.Size, c.delta != nil)
 		}
 		if last || err != nil {
 			c.close()
@@ -84,24 +77,24 @@ func (c *cutter) fill(queue *[]outgoingBlob) (pieces []*pb.Piece, packed []byte)
 }
 
 // begin opens a blob, unless one is open.
-func (c *cutter) begin(o outgoingBlob) (err error) {
+func (c *cutter) begin(o blobInfo) (err error) {
 	if c.cur != nil {
 		return nil
 	}
 	if !o.base.IsZero() {
-		if c.delta = c.deltas.ready(c.ctx, o.ref, o.base); c.delta != nil {
+		if c.delta = c.deltas.ready(c.ctx, o.BlobRef, o.base); c.delta != nil {
 			c.cur, c.length = c.delta.data.reader(), c.delta.data.size
 			return nil
 		}
 	}
-	c.length, c.off = o.ref.Size, o.partial
-	if c.blob, err = c.store.Open(o.ref.Digest); err != nil {
+	c.length, c.off = o.Size, o.partial
+	if c.blob, err = c.store.Open(o.Digest); err != nil {
 		c.blob = nil
 		return err
 	}
 	c.cur = c.blob
 	if o.partial > 0 {
-		c.cur = io.NewSectionReader(c.blob, o.partial, o.ref.Size-o.partial)
+		c.cur = io.NewSectionReader(c.blob, o.partial, o.Size-o.partial)
 	}
 	return nil
 }
@@ -139,7 +132,7 @@ func broken(ref manifest.BlobRef) *pb.Piece {
 type blobInfo struct {
 	manifest.BlobRef
 	base    manifest.Digest // for a delta; zero: none
-	partial int64           // bytes that the requesting node has
+	partial int64           // bytes that the receiver already has
 }
 
 // infoOf converts it for the wire.

@@ -50,10 +50,10 @@ type batch struct {
 
 	// These fields belong to the session and are guarded by its lock.
 	id          uint64
-	unsent      []outgoingBlob // needed by the peer, and still to be sent
-	needsKnown  bool           // the peer has said what it needs
-	neededAgain bool           // … for the second time, because a delta was of no use
-	mayBeWasted bool           // some blob was not sent whole, so the peer may ask for it again
+	unsent      []blobInfo // needed by the peer, and still to be sent
+	needsKnown  bool       // the peer has said what it needs
+	neededAgain bool       // … for the second time, because a delta was of no use
+	mayBeWasted bool       // some blob was not sent whole, so the peer may ask for it again
 	answered    bool
 	allSent     bool // no more messages of this batch will be sent
 }
@@ -235,10 +235,10 @@ func (s *session) send(b *batch) error {
 		m.Offer.Blobs = append(m.Offer.Blobs, infoOf(blobInfo{BlobRef: ref, base: b.bases[ref.Digest]}))
 	}
 	if s.lane.key.class == eager {
-		queue := make([]outgoingBlob, len(b.refs))
+		queue := make([]blobInfo, len(b.refs))
 		saved := len(b.bases) > 0 && s.lane.push.capabilitiesOf(s.lane.key.peer).deltas
 		for i, ref := range b.refs {
-			queue[i].ref = ref
+			queue[i].BlobRef = ref
 			if saved {
 				queue[i].base = b.bases[ref.Digest]
 			}
@@ -264,7 +264,7 @@ func (s *session) sendPieces(b *batch) error {
 	if dropped {
 		if len(need) > 0 && s.cut.cur != nil { // give up the current blob, and tell the receiver
 			s.cut.close()
-			m.Pieces = []*pb.Piece{broken(need[0].ref)}
+			m.Pieces = []*pb.Piece{broken(need[0].BlobRef)}
 		}
 		need = nil
 	} else {
@@ -297,7 +297,7 @@ func (s *session) keepAlive() {
 }
 
 // fill takes blobs from the queue until a message is full.
-func (s *session) fill(queue *[]outgoingBlob) (pieces []*pb.Piece, packed []byte) {
+func (s *session) fill(queue *[]blobInfo) (pieces []*pb.Piece, packed []byte) {
 	s.cut.packs = s.lane.push.capabilitiesOf(s.lane.key.peer).packed
 	return s.cut.fill(queue)
 }
@@ -389,13 +389,13 @@ func (s *session) noteNeeds(b *batch, n *pb.Needs) error {
 	if len(n.GetDigests()) > len(b.refs) {
 		return s.protocolError("more needs than were offered")
 	}
-	wanted := make(map[manifest.Digest]*outgoingBlob, len(n.GetDigests()))
+	wanted := make(map[manifest.Digest]*blobInfo, len(n.GetDigests()))
 	for _, raw := range n.GetDigests() {
 		d, err := manifest.DigestFromBytes(raw)
 		if err != nil {
 			return s.protocolError(err.Error())
 		}
-		wanted[d] = &outgoingBlob{}
+		wanted[d] = &blobInfo{}
 	}
 	if !b.neededAgain {
 		if err := s.notePartialNeeds(b, n, wanted); err != nil {
@@ -404,7 +404,7 @@ func (s *session) noteNeeds(b *batch, n *pb.Needs) error {
 	}
 	for _, ref := range b.refs {
 		if o := wanted[ref.Digest]; o != nil {
-			o.ref = ref
+			o.BlobRef = ref
 			b.unsent = append(b.unsent, *o)
 		}
 	}
@@ -420,7 +420,7 @@ func (s *session) noteNeeds(b *batch, n *pb.Needs) error {
 
 // notePartialNeeds notes for which needed blobs the peer has the base or the first
 // part.
-func (s *session) notePartialNeeds(b *batch, n *pb.Needs, wanted map[manifest.Digest]*outgoingBlob) error {
+func (s *session) notePartialNeeds(b *batch, n *pb.Needs, wanted map[manifest.Digest]*blobInfo) error {
 	if len(n.GetOver())+len(n.GetBegun()) > len(wanted) {
 		return s.protocolError("more bases than needs")
 	}

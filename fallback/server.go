@@ -114,20 +114,19 @@ func (s *server) answer(ctx context.Context, cut *cutter, r *pb.FetchRequest, de
 		alive = func() { _ = deliver(&pb.FetchResponse{}) } // the next deliver returns the error
 	}
 	m := &pb.FetchResponse{}
-	var held []outgoingBlob
+	var held []blobInfo
 	for _, n := range names {
 		if size, ok := s.push.store.Size(n.Digest); ok && size == n.Size {
-			o := outgoingBlob{ref: n.BlobRef, base: n.base}
-			if n.base.IsZero() && n.partial < n.Size {
-				o.partial = n.partial
+			if !n.base.IsZero() || n.partial == n.Size {
+				n.partial = 0
 			}
-			held = append(held, o)
+			held = append(held, n)
 		} else {
 			m.Missing = append(m.Missing, n.Digest[:])
 		}
 	}
 	for len(held) > 0 || len(m.GetMissing()) > 0 {
-		if len(held) > 0 && cut.cur == nil && s.push.deltas.slowToMake(held[0].ref, held[0].base) {
+		if len(held) > 0 && cut.cur == nil && s.push.deltas.slowToMake(held[0].BlobRef, held[0].base) {
 			if err := s.prepare(ctx, held[0], deliver); err != nil {
 				return err
 			}
@@ -146,7 +145,7 @@ func (s *server) answer(ctx context.Context, cut *cutter, r *pb.FetchRequest, de
 
 // prepare makes the delta that is sent next, and meanwhile tells the caller that this
 // node is still working.
-func (s *server) prepare(ctx context.Context, o outgoingBlob, deliver func(*pb.FetchResponse) error) error {
+func (s *server) prepare(ctx context.Context, o blobInfo, deliver func(*pb.FetchResponse) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(s.push.ctx, func() { cancel(ErrClosed) })()
@@ -155,7 +154,7 @@ func (s *server) prepare(ctx context.Context, o outgoingBlob, deliver func(*pb.F
 			cancel(err)
 		}
 	})
-	s.push.deltas.release(s.push.deltas.get(ctx, o.ref, o.base))
+	s.push.deltas.release(s.push.deltas.get(ctx, o.BlobRef, o.base))
 	stop()
 	return context.Cause(ctx)
 }
