@@ -2,12 +2,12 @@ package target
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"sync"
 
 	"github.com/gatesync/gatesync/fallback/blocks"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -35,7 +35,7 @@ func (v *blockCache) scan(ctx context.Context, p manifest.Path, old manifest.Dig
 		}
 	}
 	h := manifest.NewHasher()
-	list, copies, found, err := blocks.Scan(contextReader{ctx, f}, f.was.Size, was, func(b []byte) { _, _ = h.Write(b) })
+	list, copies, found, err := blocks.Scan(pieces.ContextReader{Ctx: ctx, From: f}, f.was.Size, was, func(b []byte) { _, _ = h.Write(b) })
 	if err != nil {
 		return digest, shorter(err)
 	}
@@ -47,19 +47,6 @@ func (v *blockCache) scan(ctx context.Context, p manifest.Path, old manifest.Dig
 	}
 	v.written = writeCache(v.file(digest), list.Encode()) == nil || v.written // the next push takes longer without it
 	return digest, nil
-}
-
-// contextReader is a reader that fails when its context ends.
-type contextReader struct {
-	ctx context.Context
-	r   io.Reader
-}
-
-func (u contextReader) Read(b []byte) (int, error) {
-	if err := u.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return u.r.Read(b)
 }
 
 func (v *blockCache) file(d manifest.Digest) string { return filepath.Join(v.dir, d.String()) }

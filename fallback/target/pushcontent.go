@@ -1,7 +1,7 @@
 package target
 
 import (
-	"bytes"
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/fallback/blocks"
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -288,11 +289,14 @@ func (s *contentSender) stream(n contentRequest, r io.Reader, ref manifest.BlobR
 	if err := s.x.l.writeMsg(frameContent, &pb.PushContent{Wants: []uint64{uint64(n.want)}, How: how, Streamed: true}); err != nil {
 		return err
 	}
-	in := &digestingReader{r: io.LimitReader(r, ref.Size), h: manifest.NewHasher(), moved: func(n int64) {
+	hash := manifest.NewHasher()
+	if !vouched {
+		r = io.TeeReader(r, hash)
+	}
+	in := &progressReader{r: io.LimitReader(r, ref.Size), moved: func(n int64) {
 		s.x.progress(Progress{Phase: "send", Done: int64(s.x.sum.Files), Total: int64(len(s.x.wants)), Bytes: s.x.sum.Content + n, Of: s.of})
 	}}
-	in.skipDigest = vouched
-	out := &dataWriter{l: s.x.l}
+	out := bufio.NewWriterSize(pieces.Writer{Size: pieceSize, Send: func(b []byte) error { return s.x.l.write(frameData, b) }}, pieceSize)
 	var err error
 	switch how {
 	case howDelta:
@@ -303,17 +307,14 @@ func (s *contentSender) stream(n contentRequest, r io.Reader, ref manifest.BlobR
 	default:
 		err = s.x.codec.PackTo(out, in)
 	}
-	if err == nil {
-		err = out.flush()
-	}
-	if out.err != nil {
-		return out.err // the stream has failed
+	if err := out.Flush(); err != nil {
+		return err // the stream has failed
 	}
 	end := &pb.PushEnd{Whole: err == nil && in.n == ref.Size}
 	if vouched {
 		end.Whole = end.Whole && sure.Unchanged()
 	} else {
-		end.Whole = end.Whole && in.h.Digest() == ref.Digest
+		end.Whole = end.Whole && hash.Digest() == ref.Digest
 	}
 	if !end.Whole {
 		end.Why = s.x.whyUnsent(s.x.wants[n.want].path, "was written while it was pushed; push again")
@@ -330,46 +331,19 @@ type changeDetector interface {
 	Unchanged() bool
 }
 
-// digestingReader digests what is read, unless the content is a changeDetector.
-type digestingReader struct {
-	r          io.Reader
-	h          manifest.Hasher
-	skipDigest bool
-	n          int64
-	told       int64
-	moved      func(n int64)
+// progressReader reports from time to time how much was read.
+type progressReader struct {
+	r     io.Reader
+	n     int64
+	told  int64
+	moved func(n int64)
 }
 
-func (t *digestingReader) Read(b []byte) (int, error) {
+func (t *progressReader) Read(b []byte) (int, error) {
 	n, err := t.r.Read(b)
-	if !t.skipDigest {
-		_, _ = t.h.Write(b[:n]) // never fails
-	}
 	if t.n += int64(n); t.n-t.told >= 4<<20 {
 		t.told = t.n
 		t.moved(t.n)
 	}
 	return n, err
-}
-
-// dataWriter sends what is written to it, in frames.
-type dataWriter struct {
-	l   *link
-	buf bytes.Buffer
-	err error
-}
-
-func (d *dataWriter) Write(b []byte) (int, error) {
-	d.buf.Write(b)
-	if d.buf.Len() >= pieceSize {
-		return len(b), d.flush()
-	}
-	return len(b), d.err
-}
-
-func (d *dataWriter) flush() error {
-	for d.buf.Len() > 0 && d.err == nil {
-		d.err = d.l.write(frameData, d.buf.Next(pieceSize))
-	}
-	return d.err
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
@@ -120,26 +121,9 @@ func (a *applier) copyContent(w vfs.WFile, e manifest.Entry, buf []byte) error {
 		}
 	}
 	r.Pass() // its memory goes to the copy in the tree
-	var total int64
-	for {
-		if err := a.ctx.Err(); err != nil {
-			return err
-		}
-		n, err := r.Read(buf)
-		if n > 0 {
-			if _, err := into.Write(buf[:n]); err != nil {
-				return err
-			}
-			total += int64(n)
-		}
-		switch {
-		case errors.Is(err, io.EOF):
-			if total != e.Size {
-				return fmt.Errorf("blob %s has %d bytes, not %d", e.Digest.Short(), total, e.Size)
-			}
-			return nil
-		case err != nil:
-			return err
-		}
+	total, err := io.CopyBuffer(struct{ io.Writer }{into}, pieces.ContextReader{Ctx: a.ctx, From: r}, buf)
+	if err == nil && total != e.Size {
+		return fmt.Errorf("blob %s has %d bytes, not %d", e.Digest.Short(), total, e.Size)
 	}
+	return err
 }

@@ -1,6 +1,7 @@
 package pieces
 
 import (
+	"context"
 	"errors"
 	"io"
 	"slices"
@@ -57,4 +58,18 @@ func Each[M any](stream interface{ Recv() (*M, error) }, err error, fn func(*M) 
 		}
 	}
 	return err
+}
+
+// ContextReader is a reader that fails when its context ends.
+type ContextReader struct {
+	Ctx  context.Context
+	From io.Reader
+}
+
+// Read implements io.Reader.
+func (r ContextReader) Read(b []byte) (int, error) {
+	if err := r.Ctx.Err(); err != nil {
+		return 0, err
+	}
+	return r.From.Read(b)
 }
