@@ -33,14 +33,14 @@ func recordsFile(dataDir, tree string) string {
 }
 
 // listKept does not take the lock of the data directory, which a receiver that listens has all the
-// time. The records of a tree have a lock of their own.
-func listKept(dataDir string) (list []KeptItem, err error) {
+// time. The records of a tree have a lock of their own. skip, which may be nil, names trees to leave out.
+func listKept(dataDir string, skip func(tree string) bool) (list []KeptItem, err error) {
 	dirs, err := os.ReadDir(filepath.Join(dataDir, "trees"))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
 	for _, d := range dirs {
-		if _, err := os.Lstat(recordsFile(dataDir, d.Name())); errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Lstat(recordsFile(dataDir, d.Name())); errors.Is(err, os.ErrNotExist) || skip != nil && skip(d.Name()) {
 			continue
 		}
 		conflicts, err := worktree.ConflictsIn(recordsFile(dataDir, d.Name()))
@@ -56,7 +56,7 @@ func listKept(dataDir string) (list []KeptItem, err error) {
 
 // findKept finds a conflict by its id.
 func findKept(dataDir, id string) (KeptItem, error) {
-	list, err := listKept(dataDir)
+	list, err := listKept(dataDir, nil)
 	if err != nil {
 		return KeptItem{}, err
 	}
@@ -69,7 +69,7 @@ func findKept(dataDir, id string) (KeptItem, error) {
 
 // Kept lists the conflicts of a target. It fails while a push is running.
 func Kept(dataDir string) (list []KeptItem, err error) {
-	if list, err = listKept(dataDir); err != nil {
+	if list, err = listKept(dataDir, nil); err != nil {
 		return nil, err
 	}
 	files, err := saved.Store(dataDir).List()

@@ -22,6 +22,7 @@ import (
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
 // protocol is the version of the push protocol. Other versions are refused.
@@ -226,17 +227,34 @@ func (r *Receiver) openDataDir() (err error) {
 }
 
 // tidy removes content that is in place in a tree. The content of conflicts stays.
-func (r *Receiver) tidy(ctx context.Context, live map[manifest.Digest]struct{}) {
-	r.mu.Lock()
-	alone := len(r.busy) == 1
-	r.mu.Unlock()
-	if !alone {
+func (r *Receiver) tidy(ctx context.Context, tree string, t *worktree.Target) {
+	alone := true
+	stillAlone := func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		alone = alone && len(r.busy) == 1
+		return alone
+	}
+	conflicts, ownErr := t.Conflicts()
+	others, err := listKept(r.cfg.DataDir, func(name string) bool { return name == tree || !stillAlone() })
+	if err := errors.Join(ownErr, err); err != nil {
+		r.cfg.Log.Warn("cannot list the conflicts, so no content is removed", "err", err)
+		return
+	}
+	if !stillAlone() {
 		return // another session is receiving content; the next session tidies up
+	}
+	live := map[manifest.Digest]bool{}
+	for _, c := range conflicts {
+		live[c.Lost.Digest] = true
+	}
+	for _, c := range others {
+		live[c.Lost.Digest] = true
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	lives := func(d manifest.Digest) bool { _, ok := live[d]; return ok }
-	err := r.blobs.Discard(lives) // the tree has flushed it
+	lives := func(d manifest.Digest) bool { return live[d] }
+	err = r.blobs.Discard(lives) // the tree has flushed it
 	_, cerr := r.blobs.Collect(ctx, lives)
 	if err := cmp.Or(err, cerr); err != nil {
 		r.cfg.Log.Warn("cannot remove unused blobs", "err", err)

@@ -210,7 +210,7 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 	if err := x.recordAgreement(ctx); err != nil {
 		return err
 	}
-	x.tidy(ctx)
+	r.tidy(ctx, tree.Name, x.t)
 	x.remember(m)
 	return x.finish(ctx)
 }
@@ -391,16 +391,6 @@ func (x *treeReceiver) recordAgreement(ctx context.Context) error {
 		}
 	}
 	return x.t.Agree(ctx, updates)
-}
-
-// tidy removes content that is in place.
-func (x *treeReceiver) tidy(ctx context.Context) {
-	live := map[manifest.Digest]struct{}{}
-	if err := x.r.liveContent(x.tree.Name, x.t, live); err != nil {
-		x.r.cfg.Log.Warn("cannot list the conflicts, so no content is removed", "err", err)
-		return
-	}
-	x.r.tidy(ctx, live)
 }
 
 // sendReport ends the tree.

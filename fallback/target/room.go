@@ -2,16 +2,12 @@ package target
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
 // roomError turns the errors of a full disk into a refusal that says what to do.
@@ -33,37 +29,4 @@ func (r *Receiver) roomFor(bytes int64) error {
 	}
 	return refused(CodeRoom, "no room for %d bytes on the target's disk (%d are free, and %d of them are reserved; data directory %s); "+
 		"free some space and push again; content that has arrived is not sent again", bytes, free, r.cfg.Reserve, r.cfg.DataDir)
-}
-
-// liveContent adds the digests of all conflicts of this target.
-func (r *Receiver) liveContent(tree string, t *worktree.Target, live map[manifest.Digest]struct{}) error {
-	add := func(list []worktree.Conflict, err error) error {
-		for _, c := range list {
-			live[c.Lost.Digest] = struct{}{}
-		}
-		return err
-	}
-	if err := add(t.Conflicts()); err != nil {
-		return err
-	}
-	dirs, err := os.ReadDir(filepath.Join(r.cfg.DataDir, "trees"))
-	if err != nil {
-		return err
-	}
-	for _, d := range dirs {
-		r.mu.Lock()
-		busy := r.busy[d.Name()]
-		r.mu.Unlock()
-		if d.Name() == tree || busy { // then tidy does nothing
-			continue
-		}
-		records := filepath.Join(r.treeDir(d.Name()), "records")
-		if _, err := os.Lstat(records); errors.Is(err, os.ErrNotExist) {
-			continue
-		}
-		if err := add(worktree.ConflictsIn(records)); err != nil {
-			return err
-		}
-	}
-	return nil
 }
