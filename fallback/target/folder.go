@@ -90,10 +90,8 @@ func (f *Folder) lookAll(ctx context.Context) *folderListing {
 	}
 	l := &folderListing{}
 	l.foot.note([]byte(f.root.Name()))
-	l.dirs = listTree(ctx, func(dir manifest.Path) ([]dirEntry, []manifest.Path, error) {
+	l.dirs = listTree(ctx, &l.foot, func(dir manifest.Path, foot *footprint) ([]dirEntry, []manifest.Path, error) {
 		entries, err := f.list(dir)
-		var foot footprint
-		foot.noteError(err)
 		var below []manifest.Path
 		for _, e := range entries {
 			if foot.noteError(e.err); e.err != nil || dir == "" && e.name == manifest.MarkerDir {
@@ -108,9 +106,6 @@ func (f *Folder) lookAll(ctx context.Context) *folderListing {
 			}
 			foot.add(p, 0, e.mode, s)
 		}
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		l.foot.merge(foot)
 		return entries, below, err
 	})
 	f.look = l

@@ -2,9 +2,7 @@ package target
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/tls"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -72,9 +70,7 @@ func LoadKey(dataDir string) (Key, error) {
 // makeIdentity creates a CA for this target alone, and discards the key of the CA.
 // Pushers check the fingerprint in the token.
 func makeIdentity(files transport.Files) error {
-	name := make([]byte, 8)
-	_, _ = rand.Read(name) // never fails (crypto/rand)
-	id := "target-" + hex.EncodeToString(name)
+	id := "target-" + transport.NewNonce()
 	caPEM, caKey, err := transport.NewCA(id)
 	if err != nil {
 		return err

@@ -18,8 +18,10 @@ type listing[E any] struct {
 }
 
 // listTree lists a whole tree, several directories at a time. list returns the entries and the
-// subdirectories of one directory, and is called by several goroutines at once.
-func listTree[E any](ctx context.Context, list func(dir manifest.Path) (entries []E, below []manifest.Path, err error)) map[manifest.Path]listing[E] {
+// subdirectories of one directory and adds them to a footprint. It is called by several goroutines at once.
+func listTree[E any](
+	ctx context.Context, total *footprint, list func(manifest.Path, *footprint) (entries []E, below []manifest.Path, err error),
+) map[manifest.Path]listing[E] {
 	var mu sync.Mutex
 	all := map[manifest.Path]listing[E]{}
 	var others errgroup.Group
@@ -29,8 +31,11 @@ func listTree[E any](ctx context.Context, list func(dir manifest.Path) (entries 
 		if ctx.Err() != nil {
 			return
 		}
-		entries, below, err := list(dir)
+		var foot footprint
+		entries, below, err := list(dir, &foot)
+		foot.noteError(err)
 		mu.Lock()
+		total.merge(foot)
 		all[dir] = listing[E]{entries, err}
 		mu.Unlock()
 		for _, d := range below {
@@ -64,11 +69,9 @@ var (
 // listRoot lists an open root. Only paths that are not ignored count for its footprint.
 func listRoot(ctx context.Context, root vfs.FS, ignore *manifest.Ignore, mask uint32) *listedRoot {
 	r := &listedRoot{FS: root, Labeler: vfs.LabelerOf(root), PushedList: vfs.PushedListOf(root), DirAdopter: vfs.DirAdopterOf(root)}
-	r.dirs = listTree(ctx, func(dir manifest.Path) ([]vfs.Entry, []manifest.Path, error) {
-		var foot footprint
+	r.dirs = listTree(ctx, &r.foot, func(dir manifest.Path, foot *footprint) ([]vfs.Entry, []manifest.Path, error) {
 		var below []manifest.Path
 		entries, err := root.ReadDir(dir)
-		foot.noteError(err)
 		ignored := ignore.In(dir)
 		for _, e := range entries {
 			p := dir.Join(e.Name)
@@ -80,9 +83,6 @@ func listRoot(ctx context.Context, root vfs.FS, ignore *manifest.Ignore, mask ui
 				below = append(below, p)
 			}
 		}
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.foot.merge(foot)
 		return entries, below, err
 	})
 	return r

@@ -10,10 +10,7 @@ import (
 // for the next, a directory with several writers lists what was pushed: a sum of 8 bytes for each entry.
 // Without that list a push holds and saves more, and loses nothing.
 
-const (
-	sharedNonce   = "pushed"
-	sharedSumSize = 8
-)
+const sharedNonce = "pushed"
 
 // adoptShared treats the entries that another user has pushed like those of this user's last push.
 func (x *treeReceiver) adoptShared() {
@@ -28,7 +25,7 @@ func (x *treeReceiver) adoptShared() {
 			if len(list) == 0 {
 				return
 			}
-			for pushed = make(map[uint64]bool, len(list)/sharedSumSize); len(list) >= sharedSumSize; list = list[sharedSumSize:] {
+			for pushed = make(map[uint64]bool, len(list)/sumSize); len(list) >= sumSize; list = list[sumSize:] {
 				pushed[binary.BigEndian.Uint64(list)] = true
 			}
 		}

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
@@ -97,7 +99,7 @@ func NewUpkeep(cfg UpkeepConfig) *Upkeep {
 	if cfg.Dial == nil {
 		cfg.Dial = transport.DialTarget
 	}
-	slots := &pushSlots{good: make(chan struct{}, slotsPerKind), bad: make(chan struct{}, slotsPerKind), all: make(chan struct{}, maxSlots)}
+	slots := &pushSlots{semaphore.NewWeighted(slotsPerKind), semaphore.NewWeighted(slotsPerKind), semaphore.NewWeighted(maxSlots)}
 	return &Upkeep{cfg: cfg, slots: slots, pushers: map[string]*targetPusher{}}
 }
 
@@ -220,7 +222,7 @@ type UpkeepState struct {
 // pushSlots bound how many pushes run at once. A push that takes long gives its slot
 // back and goes on. Targets that failed or took long the last time have slots of their
 // own. So bad targets delay the others only if there are very many.
-type pushSlots struct{ good, bad, all chan struct{} }
+type pushSlots struct{ good, bad, all *semaphore.Weighted }
 
 const (
 	slotsPerKind = 4 // of each kind
@@ -234,21 +236,18 @@ func (s *pushSlots) take(ctx context.Context, bad bool) (done func(), err error)
 	if bad {
 		places = s.bad
 	}
-	for _, c := range []chan struct{}{places, s.all} {
-		select {
-		case c <- struct{}{}:
-		case <-ctx.Done():
-			if c == s.all {
-				<-places
-			}
-			return nil, ctx.Err()
-		}
+	if err := places.Acquire(ctx, 1); err != nil {
+		return nil, err
 	}
-	aged := sync.OnceFunc(func() { <-places })
+	if err := s.all.Acquire(ctx, 1); err != nil {
+		places.Release(1)
+		return nil, err
+	}
+	aged := sync.OnceFunc(func() { places.Release(1) })
 	timer := time.AfterFunc(shortPush, aged)
 	return func() {
 		timer.Stop()
 		aged()
-		<-s.all
+		s.all.Release(1)
 	}, nil
 }
