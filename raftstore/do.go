@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -97,10 +97,8 @@ func (s *Store) attempt(ctx context.Context, changed <-chan struct{}, cmd *pb.Co
 		return nil, 0, cluster.NotCommitted(&TooLargeError{Size: size, Limit: machine.MaxEntry})
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	var watching sync.WaitGroup
-	defer watching.Wait()
 	defer cancel()
-	watching.Go(func() { s.cancelWhenLost(ctx, cancel, changed, leader) })
+	defer periodic.InBackground(ctx, func(ctx context.Context) { s.cancelWhenLost(ctx, cancel, changed, leader) })()
 	out, index, err := s.cfg.Forward.Forward(ctx, leader, cmd)
 	if err == nil {
 		s.transport.traffic.sent.Add(int64(proto.Size(cmd)))

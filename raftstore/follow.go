@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -62,10 +63,7 @@ func (s *Store) beginCatchUp(led bool) (stop func()) {
 	if !led {
 		return func() {}
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { s.catchUp(ctx) })
-	return func() { cancel(); running.Wait() }
+	return periodic.InBackground(context.Background(), s.catchUp)
 }
 
 // catchUp waits until this node has applied everything that was committed when it

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
@@ -22,8 +23,7 @@ type Target struct {
 	ancestors   *loop.AncestorMap
 	revision    manifest.Revision
 	busyTimeout time.Duration
-	stopRecords context.CancelFunc // of the persister
-	background  sync.WaitGroup
+	stopRecords func()   // ends the persister, and waits for it
 	newDirs     *NewDirs // for the next Apply, or nil
 	missing     bool     // a preview of a root that does not exist
 }
@@ -74,9 +74,7 @@ func openWithRoot(cfg Config, hooks Hooks, fresh bool) (*Tree, loop.State, error
 func newTarget(tree *Tree, order manifest.Order, state loop.State) *Target {
 	t := &Target{tree: tree, order: order, ancestors: state.Ancestors, revision: state.Floor(), busyTimeout: busyTimeout}
 	tree.rests.repeated = true // Keep reads what Survey has read
-	ctx, end := context.WithCancel(context.Background())
-	t.stopRecords = end
-	t.background.Go(func() { tree.RunRecords(ctx) })
+	t.stopRecords = periodic.InBackground(context.Background(), tree.RunRecords)
 	return t
 }
 
@@ -95,7 +93,6 @@ func (k *rootKeeper) tendTarget() {
 // Close ends the work in the background, and closes root and records.
 func (t *Target) Close() error {
 	t.stopRecords()
-	t.background.Wait()
 	if t.tree.records == nil { // a preview
 		return t.tree.root.close()
 	}
