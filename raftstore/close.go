@@ -3,6 +3,7 @@ package raftstore
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -75,13 +76,15 @@ func (s *Store) handOver() {
 
 // leadsOthers reports whether this node leads and another voter could lead
 // instead.
-func (s *Store) leadsOthers() bool {
+func (s *Store) leadsOthers() bool { return s.raft.State() == raft.Leader && len(s.otherVoters()) > 0 }
+
+func (s *Store) otherVoters() (ids []cluster.NodeID) {
 	for _, srv := range s.raft.GetConfiguration().Configuration().Servers {
-		if srv.Suffrage == raft.Voter && string(srv.ID) != string(s.cfg.ID) {
-			return s.raft.State() == raft.Leader
+		if id := cluster.NodeID(srv.ID); srv.Suffrage == raft.Voter && id != s.cfg.ID {
+			ids = append(ids, id)
 		}
 	}
-	return false
+	return ids
 }
 
 // transfer asks Raft to make another voter the leader: the voter to, or the one
@@ -91,22 +94,12 @@ func (s *Store) transfer(to cluster.NodeID) error {
 	if to != "" {
 		return s.transferTo(to)
 	}
-	var answering []cluster.NodeID
-	silent := false
-	for _, srv := range s.raft.GetConfiguration().Configuration().Servers {
-		switch id := cluster.NodeID(srv.ID); {
-		case id == s.cfg.ID || srv.Suffrage != raft.Voter:
-		case s.silent.is(id):
-			silent = true
-		default:
-			answering = append(answering, id)
-		}
-	}
-	if !silent {
+	voters := s.otherVoters()
+	if !slices.ContainsFunc(voters, s.silent.is) {
 		return s.transferTo("")
 	}
 	err := errors.New("no other voter answers")
-	for _, id := range answering {
+	for _, id := range slices.DeleteFunc(voters, s.silent.is) {
 		if err = s.transferTo(id); err == nil || errors.Is(err, ErrClosed) {
 			break
 		}

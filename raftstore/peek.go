@@ -30,7 +30,7 @@ func Peek(dir string) (Peeked, error) {
 	if err != nil {
 		return Peeked{}, fmt.Errorf("read the snapshots in %s: %w", dir, err)
 	}
-	if err := outlineLog(o, dir, through); err != nil {
+	if err := readLog(dir, func(d *disk) error { return outlineLog(o, d, through) }); err != nil {
 		return Peeked{}, err
 	}
 	if o.Format() > logformat.Max {
@@ -71,15 +71,7 @@ func outlineSnapshot(o *machine.Outline, dir string) (through uint64, err error)
 
 // outlineLog reads the entries after the snapshot. The entries before it are in
 // the snapshot, and must not be read twice.
-func outlineLog(o *machine.Outline, dir string, through uint64) (err error) {
-	if !Exists(dir) {
-		return nil
-	}
-	disk, err := openReadOnly(dir)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, disk.Close()) }()
+func outlineLog(o *machine.Outline, disk *disk, through uint64) error {
 	first, last := disk.ends()
 	var entry raft.Log
 	for i := max(first, through+1); i <= last; i++ {

@@ -70,19 +70,14 @@ func lastOf(d *disk) (position, error) {
 // Abandoned returns why the log in dir was abandoned, and "" if it was not. No daemon may be
 // using dir.
 func Abandoned(dir string) (why string, err error) {
-	if !Exists(dir) {
-		return "", nil
-	}
-	d, err := openReadOnly(dir)
-	if err != nil {
-		return "", err
-	}
-	defer func() { err = errors.Join(err, d.Close()) }()
-	v, err := readValue[divergenceReason](d, divergedKey)
-	if v == nil {
-		return "", err
-	}
-	return v.Why, err
+	err = readLog(dir, func(d *disk) error {
+		v, err := readValue[divergenceReason](d, divergedKey)
+		if v != nil {
+			why = v.Why
+		}
+		return err
+	})
+	return why, err
 }
 
 // WriteSuccessor writes the empty log that replaces the abandoned one in dir. It overwrites the

@@ -104,6 +104,18 @@ func openReadOnly(dir string) (*disk, error) {
 	return disk, nil
 }
 
+// readLog calls read with the closed log in dir, unless there is none.
+func readLog(dir string, read func(*disk) error) error {
+	if !Exists(dir) {
+		return nil
+	}
+	disk, err := openReadOnly(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(read(disk), disk.Close())
+}
+
 // snapshotsIn opens the snapshots of a log. It returns nil if there are none.
 func snapshotsIn(dir string) (*snapshots, error) {
 	if _, err := os.Stat(filepath.Join(dir, snapshotDir)); errors.Is(err, fs.ErrNotExist) {
@@ -214,21 +226,17 @@ func decodeConfiguration(b []byte) (c raft.Configuration, err error) {
 // Extent returns the newest term and the index of the last entry of the log in
 // dir, which no daemon may be using. Both are zero if there is no log.
 func Extent(dir string) (term, last uint64, err error) {
-	if !Exists(dir) {
-		return 0, 0, nil
-	}
-	disk, err := openReadOnly(dir)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer func() { err = errors.Join(err, disk.Close()) }()
-	if term, err = number(disk, string(termKey)); err != nil {
-		return 0, 0, err
-	}
-	_, last = disk.ends()
-	// After a snapshot the log may be empty.
-	newest, err := number(disk, string(snapshotKey))
-	return term, max(last, newest), err
+	err = readLog(dir, func(disk *disk) (err error) {
+		if term, err = number(disk, string(termKey)); err != nil {
+			return err
+		}
+		_, end := disk.ends()
+		// After a snapshot the log may be empty.
+		newest, err := number(disk, string(snapshotKey))
+		last = max(end, newest)
+		return err
+	})
+	return term, last, err
 }
 
 // Extent returns this node's term, the index of its last applied entry and the

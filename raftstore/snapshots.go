@@ -162,34 +162,29 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 // disk.
 func (s *snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	m, in, err := s.SnapshotStore.Open(id)
-	if unread(err) {
-		return nil, nil, fmt.Errorf("a snapshot cannot be read: %w", err)
-	}
-	if err == nil && m.ID != id {
-		err = errors.Join(errors.New("it is stored under the wrong name"), in.Close())
-	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", machine.ErrSnapshot, err)
+		return nil, nil, snapshotError(err)
 	}
 	var have manifest.Digest
-	_, err = io.ReadFull(in, have[:])
-	if err == nil && have != metaDigest(m.Index, m.Term, m.ConfigurationIndex, m.Configuration) {
+	switch _, err = io.ReadFull(in, have[:]); {
+	case m.ID != id:
+		err = errors.New("it is stored under the wrong name")
+	case err != nil:
+	case have != metaDigest(m.Index, m.Term, m.ConfigurationIndex, m.Configuration):
 		err = errors.New("its index, term or configuration is not what was written")
+	default:
+		return outer(m), in, nil
 	}
-	if unread(err) {
-		return nil, nil, errors.Join(fmt.Errorf("a snapshot cannot be read: %w", err), in.Close())
-	}
-	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("%w: %w", machine.ErrSnapshot, err), in.Close())
-	}
-	return outer(m), in, nil
+	return nil, nil, errors.Join(snapshotError(err), in.Close())
 }
 
-// unread reports whether the system refused or failed a read. A missing file does
-// not count, because the snapshot has lost it.
-func unread(err error) bool {
-	var no syscall.Errno
-	return errors.As(err, &no) && no != unix.ENOENT
+// snapshotError makes err an ErrSnapshot, unless the system refused or failed a read. A missing file is
+// damage, because the snapshot has lost it.
+func snapshotError(err error) error {
+	if no, ok := errors.AsType[syscall.Errno](err); ok && no != unix.ENOENT {
+		return fmt.Errorf("a snapshot cannot be read: %w", err)
+	}
+	return fmt.Errorf("%w: %w", machine.ErrSnapshot, err)
 }
 
 // openSurely is open for a start. It tries again before it takes an unreadable
