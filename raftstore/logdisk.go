@@ -16,8 +16,8 @@ import (
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
 
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/sealed"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // The buckets of raft-boltdb's file.
@@ -50,34 +50,20 @@ type disk struct {
 func openDisk(dir string) (*disk, error) {
 	file := filepath.Join(dir, logFile)
 	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
-		if err := makeDisk(file); err != nil {
+		if err := atomicfile.Create(file, makeDisk); err != nil { // so a file that is not whole is a damaged one
 			return nil, err
 		}
 	}
 	return useDisk(file, false)
 }
 
-// makeDisk makes the file beside and moves it into place, so that one that is
-// not whole is a damaged one.
+// makeDisk makes the file of an empty log.
 func makeDisk(file string) error {
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return err
-	}
-	beside := file + ".new"
-	if err := os.Remove(beside); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	bolt, err := openBolt(beside, false)
+	bolt, err := openBolt(file, false)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(bolt.StoreLog(logEnd{}.entry()), bolt.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(beside, file); err != nil {
-		return err
-	}
-	return vfs.SyncDir(filepath.Dir(file))
+	return errors.Join(bolt.StoreLog(logEnd{}.entry()), bolt.Close())
 }
 
 func openBolt(file string, readOnly bool) (bolt *raftboltdb.BoltStore, err error) {

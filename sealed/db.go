@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -34,7 +33,8 @@ type DB struct {
 func Open(file string, buckets ...string) (db *DB, fresh bool, err error) {
 	_, err = os.Lstat(file)
 	if fresh = errors.Is(err, fs.ErrNotExist); fresh {
-		err = create(file, buckets)
+		// The file gets its name last. So every file without a seal is damaged.
+		err = atomicfile.Create(file, func(temp string) error { return create(temp, buckets) })
 	}
 	if err == nil {
 		db, err = openChecked(file, buckets, false)
@@ -74,17 +74,9 @@ func openBolt(file string, readOnly bool) (bolt *bbolt.DB, err error) {
 	return bolt, err
 }
 
-// create makes the file under a temporary name and then renames it. So every file without a seal is
-// damaged.
+// create makes a file with empty buckets and a seal.
 func create(file string, buckets []string) error {
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return err
-	}
-	beside := file + ".new"
-	if err := os.Remove(beside); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	bolt, err := openBolt(beside, false)
+	bolt, err := openBolt(file, false)
 	if err != nil {
 		return err
 	}
@@ -96,13 +88,7 @@ func create(file string, buckets []string) error {
 		}
 		return tx.Bucket(sealBucket).Put(sealKey, Wrap(sealBucket, sealKey, seal{}.encode()))
 	})
-	if err = errors.Join(err, bolt.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(beside, file); err != nil {
-		return err
-	}
-	return atomicfile.SyncDir(filepath.Dir(file))
+	return errors.Join(err, bolt.Close())
 }
 
 // Path returns the path of the file.
