@@ -79,33 +79,29 @@ func (r *Root) CanGive(o Owner) (can bool, err error) {
 // Grant implements Granter.
 func (r *Root) Grant(p manifest.Path, expect Stat, o Owner, mode, mask uint32) error {
 	grant := func(dirfd int, name string) error {
-		fd, err := openat(dirfd, name, unix.O_PATH|unix.O_NOFOLLOW, 0)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = unix.Close(fd) }() // nothing was written through it
-		st, err := fstat(fd)
-		if err != nil || !st.SameFile(expect) {
-			return cmp.Or(err, ErrChanged)
-		}
-		if uid, gid := o.of(st); st.Kind == manifest.File && (uid != st.UID || gid != st.GID) {
-			mode &^= unix.S_ISUID | unix.S_ISGID // they were meant for other accounts
-		}
-		if _, gid := o.of(st); gid != st.GID { // the new group must never have the permissions of the old one
-			if err := chmodat(dirfd, name, st, st.Mode&(mode|0o7700)); err != nil {
+		return withFile(dirfd, name, unix.O_PATH, func(fd int, st Stat) error {
+			if !st.SameFile(expect) {
+				return ErrChanged
+			}
+			if uid, gid := o.of(st); st.Kind == manifest.File && (uid != st.UID || gid != st.GID) {
+				mode &^= unix.S_ISUID | unix.S_ISGID // they were meant for other accounts
+			}
+			if _, gid := o.of(st); gid != st.GID { // the new group must never have the permissions of the old one
+				if err := chmodat(dirfd, name, st, st.Mode&(mode|0o7700)); err != nil {
+					return err
+				}
+			}
+			if err := chown(fd, st, o, st); err != nil {
 				return err
 			}
-		}
-		if err := chown(fd, st, o, st); err != nil {
-			return err
-		}
-		if acl := xattr(fd, xattrACL); mask != 0 && groupEntry(acl) != nil {
-			groupEntry(acl)[0] = byte(mode >> 3 & 0o7)
-			if unix.Setxattr(procPath(fd), xattrACL, acl, 0) == nil {
-				mode |= mask & 0o070
+			if acl := xattr(fd, xattrACL); mask != 0 && groupEntry(acl) != nil {
+				groupEntry(acl)[0] = byte(mode >> 3 & 0o7)
+				if unix.Setxattr(procPath(fd), xattrACL, acl, 0) == nil {
+					mode |= mask & 0o070
+				}
 			}
-		}
-		return chmodat(dirfd, name, st, mode)
+			return chmodat(dirfd, name, st, mode)
+		})
 	}
 	if p == "" {
 		return r.at("chown", p, func(fd int) error { return grant(fd, ".") })

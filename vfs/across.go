@@ -57,7 +57,7 @@ func (r *Root) writtenSince(old Stat, dirfd int, base string) bool {
 		return old.Kind == manifest.File && !errors.Is(err, os.ErrPermission)
 	}
 	defer f.Close()
-	return !f.opened.SameFile(old) || f.opened.Size != old.Size || f.opened.MTime != old.MTime
+	return !f.Opened().SameFile(old) || f.Opened().Size != old.Size || f.Opened().MTime != old.MTime
 }
 
 // copyStaged copies a staged file or symlink to temp in dirfd, as the new version of base.

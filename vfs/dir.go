@@ -264,3 +264,17 @@ func withDir(dirfd int, name string, flags int, fn func(fd int) error) error {
 	defer unix.Close(fd) //nolint:errcheck // a directory has no unwritten data
 	return fn(fd)
 }
+
+// withFile calls fn with a new descriptor and the attributes of a name. It follows no symlink.
+func withFile(dirfd int, name string, flags int, fn func(fd int, st Stat) error) error {
+	fd, err := openat(dirfd, name, unix.O_NOFOLLOW|flags, 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd) //nolint:errcheck // nothing is written through it
+	st, err := fstat(fd)
+	if err != nil {
+		return err
+	}
+	return fn(fd, st)
+}

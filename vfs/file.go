@@ -24,7 +24,7 @@ type file struct {
 
 // openFile opens a regular file. It checks the kind first, because opening a FIFO wakes its
 // writer, and opening a device can have any effect.
-func (r *Root) openFile(dirfd int, name string) (*file, error) {
+func (r *Root) openFile(dirfd int, name string) (File, error) {
 	st, err := lstatat(dirfd, name)
 	if err != nil {
 		return nil, err

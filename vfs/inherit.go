@@ -47,23 +47,16 @@ func (r *Root) Inherit(name string, p manifest.Path) error {
 }
 
 func (r *Root) inheritStaged(stage int, name string, dirfd int, base string) error {
-	fd, err := openat(stage, name, unix.O_PATH|unix.O_NOFOLLOW, 0)
-	if err != nil {
-		return err
-	}
-	defer unix.Close(fd)
-	mine, err := fstat(fd)
-	if err != nil {
-		return err
-	}
-	if err := inherit(fd, mine, dirfd, base, r.owner); err != nil || mine.Kind != manifest.File {
-		return err
-	}
-	if old, err := lstatWithMask(dirfd, base); err == nil && old.Kind == manifest.File &&
-		(old.Mode&^old.MaskOnly^mine.Mode)&0o070 == 0 && xattr(fd, xattrACL) != nil {
-		mine.Mode |= old.MaskOnly // the users that the list names keep their access
-	}
-	return chmodat(stage, name, mine, mine.Mode) // an access list and a new owner change the mode
+	return withFile(stage, name, unix.O_PATH, func(fd int, mine Stat) error {
+		if err := inherit(fd, mine, dirfd, base, r.owner); err != nil || mine.Kind != manifest.File {
+			return err
+		}
+		if old, err := lstatWithMask(dirfd, base); err == nil && old.Kind == manifest.File &&
+			(old.Mode&^old.MaskOnly^mine.Mode)&0o070 == 0 && xattr(fd, xattrACL) != nil {
+			mine.Mode |= old.MaskOnly // the users that the list names keep their access
+		}
+		return chmodat(stage, name, mine, mine.Mode) // an access list and a new owner change the mode
+	})
 }
 
 // inheritNew is inheritStaged for a name that nothing in dirfd has.

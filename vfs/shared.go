@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // Refresh implements Shared. When a directory is opened for reading, NFS asks the server
@@ -19,12 +20,12 @@ func (r *Root) Refresh(p manifest.Path) error {
 // OpenFresh implements Shared. It drops the cached content of the file, because NFS cannot
 // distinguish two changes within one tick of the server's clock.
 func (r *Root) OpenFresh(p manifest.Path) (File, error) {
-	f, err := r.open(p)
+	f, err := r.Open(p)
 	if err != nil {
 		return nil, err
 	}
 	// This is advice. A file system can ignore it.
-	_ = f.do(func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
+	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 	return f, nil
 }
 
@@ -88,19 +89,13 @@ func (r *Root) Nudge(p manifest.Path) error {
 			return ErrNotRegular
 		}
 		r.paused()
-		fd, err := openat(dirfd, name, unix.O_WRONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
-		if err != nil {
-			return err
-		}
-		defer unix.Close(fd)
 		// The mode is that of the opened file: another one may have taken its place.
-		if st, err = fstat(fd); err != nil {
-			return err
-		}
-		if st.Kind != manifest.File {
-			return ErrNotRegular
-		}
-		return unix.Fchmod(fd, st.Mode)
+		return withFile(dirfd, name, unix.O_WRONLY|unix.O_NONBLOCK, func(fd int, st Stat) error {
+			if st.Kind != manifest.File {
+				return ErrNotRegular
+			}
+			return unix.Fchmod(fd, st.Mode)
+		})
 	})
 }
 

@@ -80,9 +80,8 @@ func (r *Root) StatStaged(name string) (st Stat, err error) {
 }
 
 // OpenStaged implements Stager.
-func (r *Root) OpenStaged(name string) (File, error) {
-	var f *file
-	err := withStagedName(r.stage.do, "open", name, func(dirfd int) (err error) {
+func (r *Root) OpenStaged(name string) (f File, err error) {
+	err = withStagedName(r.stage.do, "open", name, func(dirfd int) (err error) {
 		if f, err = r.openFile(dirfd, name); !errors.Is(err, fs.ErrPermission) {
 			return err
 		}
@@ -93,10 +92,7 @@ func (r *Root) OpenStaged(name string) (File, error) {
 		f, err = r.openFile(dirfd, name)
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return f, nil
+	return f, err
 }
 
 // ReadlinkStaged implements Stager.
