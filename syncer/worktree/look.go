@@ -213,15 +213,14 @@ func (t *Tree) lookFile(ctx context.Context, root vfs.FS, open newFile, obs loop
 		defer f.Close()
 	}
 	ref, st, err := t.capture(ctx, f, obs.Path, into)
-	switch {
+	switch restless, notQuiet := errors.AsType[*notQuietError](err); {
 	case errors.Is(err, vfs.ErrWriter):
 		written := busy(obs, "a program is writing it")
 		written.Stamp = obs.Stamp // its size tells a lock file from others
 		return written
 	case errors.Is(err, errOvertaken):
 		return busy(obs, err.Error())
-	case errors.Is(err, errNotQuiet):
-		restless, _ := errors.AsType[*notQuietError](err)
+	case notQuiet:
 		obs = busy(obs, err.Error())
 		obs.Rest = restless.left
 		return obs

@@ -223,7 +223,7 @@ func (a *applier) failed(j *stepJob, err error) {
 		j.end(loop.StepNoRoom, err)
 	case errors.Is(err, ErrNotSteward):
 		j.end(loop.StepSurprise, err)
-	case errors.Is(err, vfs.ErrWriter), errors.Is(err, errOvertaken), errors.Is(err, errNotQuiet):
+	case errors.Is(err, vfs.ErrWriter), errors.Is(err, errOvertaken), errors.As(err, new(*notQuietError)):
 		j.end(loop.StepBusy, err)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrExist), errors.Is(err, vfs.ErrChanged),
 		errors.Is(err, vfs.ErrNotRegular), errors.Is(err, vfs.ErrIsDir), errors.Is(err, vfs.ErrNotDir), errors.Is(err, vfs.ErrNotSymlink):

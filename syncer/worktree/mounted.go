@@ -133,15 +133,20 @@ func (a *applier) keepLateEdit(j *stepJob, h *openedFile) {
 			return
 		}
 	}
-	if lost.SameContent(j.step.Expect.Entry) || a.t.inHistory(j.step.Path, lost) {
-		return
+	if err := a.t.saveLateEdit(j.step.Path, lost, j.step.Expect.Entry, j.step.New.Revision); err != nil {
+		a.t.logger.Error("cannot save an edit as a copy", "path", j.step.Path, "err", err)
+	}
+}
+
+// saveLateEdit saves the content of a displaced file as a conflict, unless it is the expected one or in the history.
+func (t *Tree) saveLateEdit(p manifest.Path, lost, expect manifest.Entry, winner manifest.Revision) error {
+	if lost.SameContent(expect) {
+		return nil
 	}
 	why := "was edited while another node's change replaced it"
-	c, err := a.t.KeepAside(loop.Keep{Path: j.step.Path, Aside: loop.Aside{Lost: lost, Winner: j.step.New.Revision, Why: why}})
-	if err != nil {
-		a.t.logger.Error("cannot save an edit as a copy", "path", j.step.Path, "err", err)
-		return
+	c, err := t.KeepAside(loop.Keep{Path: p, Aside: loop.Aside{Lost: lost, Winner: winner, Why: why}})
+	if err == nil && c.ID != "" {
+		t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a copy", "path", p, "conflict", c.ID)
 	}
-	a.t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a copy",
-		"path", j.step.Path, "conflict", c.ID)
+	return err
 }

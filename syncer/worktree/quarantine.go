@@ -92,7 +92,7 @@ func (t *Tree) RunQuarantine(ctx context.Context) {
 				pause := backoff.Delay(minQuarantineDelay, maxQuarantineDelay, d.tries)
 				d.at = time.Now().Add(pause)
 				next = min(next, pause)
-				if !errors.Is(err, vfs.ErrWriter) && !errors.Is(err, errNotQuiet) && d.tries == 3 {
+				if !errors.Is(err, vfs.ErrWriter) && !errors.As(err, new(*notQuietError)) && d.tries == 3 {
 					t.logger.Warn("a displaced file cannot be read yet and stays in the staging directory", "path", d.path, "err", err)
 				}
 				t.quarantine.add(d)
@@ -130,16 +130,8 @@ func (t *Tree) judgeIn(ctx context.Context, root vfs.FS, d displacedFile) error 
 		if err != nil {
 			return err
 		}
-		if !lost.SameContent(d.expect) && !t.inHistory(d.path, lost) {
-			if err := t.cfg.Blobs.Flush(); err != nil {
-				return err
-			}
-			c := newConflict(d.path, lost, d.winner, "was edited while another node's change replaced it", t.cfg.Now())
-			t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a copy",
-				"path", d.path, "conflict", c.ID)
-			if err := t.records.db.Update(Job{conflicts: []Conflict{c}}.write); err != nil {
-				return fmt.Errorf("record a conflict: %w", err)
-			}
+		if err := t.saveLateEdit(d.path, lost, d.expect, d.winner); err != nil {
+			return fmt.Errorf("record a conflict: %w", err)
 		}
 	}
 	if err := root.RemoveStaged(d.name); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -1,7 +1,6 @@
 package worktree
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"sync"
@@ -47,11 +46,6 @@ type notQuietError struct{ left time.Duration }
 func (e *notQuietError) Error() string {
 	return fmt.Sprintf("waiting for a quiet second, because leases do not work here (%s left)", e.left.Round(time.Millisecond))
 }
-
-func (e *notQuietError) Is(target error) bool { return target == errNotQuiet }
-
-// errNotQuiet matches every *notQuietError.
-var errNotQuiet = errors.New("waiting for a quiet second")
 
 // rested returns nil if a file has not changed since a look that was a quiet
 // period ago. It does not depend on the clock of a file server.
