@@ -55,10 +55,7 @@ func (s *Store) PutBytes(b []byte) (manifest.BlobRef, error) {
 	if int64(len(b)) > s.opts.SmallLimit {
 		return s.putLarge(int64(len(b)), bytes.NewReader(b), nil)
 	}
-	buf := s.buffer()
-	defer s.buffers.Put(buf)
-	n := copy((*buf)[headerSize:], b)
-	return s.putSmall((*buf)[:headerSize+n])
+	return s.Put(bytes.NewReader(b))
 }
 
 // PutKnown stores the content of r if it matches ref. Otherwise it keeps nothing and returns

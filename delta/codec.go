@@ -90,20 +90,7 @@ func (c *Codec) Against(old, content []byte) ([]byte, error) {
 	case len(old) <= fastestDict/2 && len(content) <= fastestDict:
 		from = &c.tiny
 	}
-	e, err := from.get()
-	if err != nil {
-		return nil, err
-	}
-	var out bytes.Buffer
-	if err := e.ResetWithOptions(&out, zstd.WithEncoderDictRaw(dictID, old)); err != nil {
-		return nil, err
-	}
-	_, err = e.Write(content)
-	if err = errors.Join(err, e.Close()); err != nil {
-		return nil, err
-	}
-	from.Put(e)
-	return out.Bytes(), nil
+	return pack(from, content, zstd.WithEncoderDictRaw(dictID, old))
 }
 
 // Restore reverses Against. The content must have size bytes.
@@ -118,12 +105,14 @@ func (c *Codec) Restore(old, packed []byte, size int) ([]byte, error) {
 }
 
 // Pack compresses content.
-func (c *Codec) Pack(content []byte) ([]byte, error) {
+func (c *Codec) Pack(content []byte) ([]byte, error) { return pack(&c.plain, content) }
+
+func pack(from *pool[*zstd.Encoder], content []byte, opts ...zstd.EOption) ([]byte, error) {
 	var out bytes.Buffer
-	err := c.withEncoder(&out, func(w io.Writer) error {
+	err := withEncoder(from, &out, func(w io.Writer) error {
 		_, err := w.Write(content)
 		return err
-	})
+	}, opts...)
 	return out.Bytes(), err
 }
 
@@ -157,25 +146,27 @@ func (c *Codec) unpack(from *pool[*zstd.Decoder], packed []byte, size int, opts 
 func malformed(err error) error { return fmt.Errorf("%w: %w", ErrMalformed, err) }
 
 // withEncoder compresses what fn writes into w.
-func (c *Codec) withEncoder(w io.Writer, fn func(io.Writer) error) error {
-	e, err := c.plain.get()
+func withEncoder(from *pool[*zstd.Encoder], w io.Writer, fn func(io.Writer) error, opts ...zstd.EOption) error {
+	e, err := from.get()
 	if err != nil {
 		return err
 	}
-	e.Reset(w)
+	if err := e.ResetWithOptions(w, opts...); err != nil {
+		return err
+	}
 	if err := fn(e); err != nil {
 		return err // the encoder is in an unknown state and is not used again
 	}
 	if err := e.Close(); err != nil {
 		return err
 	}
-	c.plain.Put(e)
+	from.Put(e)
 	return nil
 }
 
 // PackTo compresses everything that r returns.
 func (c *Codec) PackTo(w io.Writer, r io.Reader) error {
-	return c.withEncoder(w, func(w io.Writer) error {
+	return withEncoder(&c.plain, w, func(w io.Writer) error {
 		_, err := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{r}, make([]byte, 128<<10))
 		return err
 	})

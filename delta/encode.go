@@ -96,7 +96,7 @@ func (c *Codec) Encode(sig Signature, content []byte) ([]byte, error) {
 
 // EncodeTo writes the delta for content of any size, which it reads from r.
 func (c *Codec) EncodeTo(w io.Writer, sig Signature, r io.Reader, size int64) error {
-	return c.withEncoder(w, func(w io.Writer) error { return c.writeTokens(w, sig, r, size) })
+	return withEncoder(&c.plain, w, func(w io.Writer) error { return c.writeTokens(w, sig, r, size) })
 }
 
 // writeTokens writes tokens that are followed by their new bytes.
