@@ -20,12 +20,11 @@ import (
 // has named.
 type incomingConn struct {
 	*peerConn
-	raw      net.Conn
-	protocol string
-	is       Instance
-	proof    string
-	note     string // the caller's, see History
-	answer   string // this node's note
+	raw    net.Conn
+	is     Instance
+	proof  string
+	note   string // the caller's, see History
+	answer string // this node's note
 
 	overrules bool // the caller names this node's incarnation, see Arbiter
 
@@ -57,8 +56,8 @@ func (s *Server) admit(raw net.Conn) {
 		s.toJoin.deliver(ctx, in.peerConn)
 		return
 	}
-	s.admitted.add(in.peerConn, in.protocol)
 	in.addTo(&s.live)
+	s.closeSurplus(in.peer, in.protocol)
 	if err := s.stands(in.peerConn); err != nil { // no member any more, and Prune has missed the connection
 		s.refusals.Note(string(in.peer), "connection", err)
 		_ = in.Close()
@@ -86,12 +85,12 @@ func (s *Server) shake(ctx context.Context, raw net.Conn) (*incomingConn, error)
 		return nil, err
 	}
 	cs := c.ConnectionState()
+	in.peerConn = &peerConn{Conn: c, presented: cs.PeerCertificates, usage: x509.ExtKeyUsageClientAuth}
 	switch in.protocol = strings.TrimSuffix(cs.NegotiatedProtocol, comparing); in.protocol {
 	case protoJoin, protoGRPC, protoRaft:
 	default:
 		return nil, errors.New("the caller wants no protocol of ours")
 	}
-	in.peerConn = &peerConn{Conn: c, presented: cs.PeerCertificates, usage: x509.ExtKeyUsageClientAuth}
 	var err error
 	if in.protocol != cs.NegotiatedProtocol {
 		in.summary, err = readFrame(c, maxFrame)

@@ -2,8 +2,8 @@ package transport
 
 import (
 	"crypto/x509"
+	"net"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -18,44 +18,23 @@ const (
 	maxRafting = 16
 )
 
-// admittedConns holds the open connections of accepted peers.
-type admittedConns struct {
-	mu sync.Mutex
-	of map[admittedKey][]*peerConn // oldest first
+// admitted returns the open connections that a peer has made with a protocol, the oldest first.
+func (s *Server) admitted(peer cluster.NodeID, protocol string) []net.Conn {
+	return slices.DeleteFunc(s.live.List(), func(conn net.Conn) bool {
+		c := conn.(*peerConn)
+		return c.peer != peer || c.protocol != protocol
+	})
 }
 
-type admittedKey struct {
-	peer  cluster.NodeID
-	proto string
-}
-
-// add stores c until it is closed.
-func (a *admittedConns) add(c *peerConn, proto string) {
-	key := admittedKey{c.peer, proto}
+// closeSurplus closes the oldest of them if there are too many.
+func (s *Server) closeSurplus(peer cluster.NodeID, protocol string) {
 	most := maxCalling
-	if proto == protoRaft {
+	if protocol == protoRaft {
 		most = maxRafting
 	}
-	c.whenClosed(func() { a.remove(key, c) })
-	a.mu.Lock()
-	all := a.of[key]
-	var oldest *peerConn
-	if len(all) >= most {
-		oldest, all = all[0], all[1:]
-	}
-	a.of[key] = append(all, c)
-	a.mu.Unlock()
-	if oldest != nil {
-		_ = oldest.Close()
-	}
-}
-
-func (a *admittedConns) remove(key admittedKey, c *peerConn) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	kept := slices.DeleteFunc(slices.Clone(a.of[key]), func(o *peerConn) bool { return o == c })
-	if a.of[key] = kept; len(kept) == 0 {
-		delete(a.of, key)
+	open := s.admitted(peer, protocol)
+	for _, c := range open[:max(0, len(open)-most)] {
+		_ = c.Close()
 	}
 }
 

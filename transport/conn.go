@@ -15,7 +15,8 @@ import (
 // peerConn is a connection with an identified peer.
 type peerConn struct {
 	*tls.Conn
-	peer cluster.NodeID // "" for a joiner
+	peer     cluster.NodeID // "" for a joiner
+	protocol string         // that the caller has named; "" if this node has dialed
 	// The certificates of the peer, which are judged again when the CAs change.
 	presented []*x509.Certificate
 	usage     x509.ExtKeyUsage

@@ -352,9 +352,7 @@ func TestConnectionsOfOneMemberAreFew(t *testing.T) {
 	if _, err := first.Read(make([]byte, 1)); err == nil || isTimeout(err) {
 		t.Errorf("the first connection was not pushed out: %v", err)
 	}
-	s.admitted.mu.Lock()
-	calling, rafting := len(s.admitted.of[admittedKey{"n-2", protoGRPC}]), len(s.admitted.of[admittedKey{"n-2", protoRaft}])
-	s.admitted.mu.Unlock()
+	calling, rafting := len(s.admitted("n-2", protoGRPC)), len(s.admitted("n-2", protoRaft))
 	if calling > maxCalling || rafting > maxRafting || calling == 0 {
 		t.Errorf("%d for calls and %d for Raft are open", calling, rafting)
 	}

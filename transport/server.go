@@ -91,7 +91,6 @@ type Server struct {
 	raft     *streamLayer
 	pending  *connset.Set // handshakes
 	joiners  *connset.Set
-	admitted admittedConns
 	refusals *Refusals
 	peers    peers
 	live     connset.Set // of members, in both directions
@@ -148,7 +147,6 @@ func Listen(cfg Config) (*Server, error) {
 	}
 	s.running, s.halt = context.WithCancel(context.Background())
 	s.raft = newStreamLayer(s)
-	s.admitted.of = map[admittedKey][]*peerConn{}
 	s.peers = peers{open: s.openPeer, links: map[cluster.NodeID]*peerLink{}}
 	return s, nil
 }
