@@ -133,23 +133,6 @@ func (g *guardedLogs) DeleteRange(from, to uint64) error {
 	return g.store.halt(g.logs.DeleteRange(from, to))
 }
 
-// guardedStable does the same for term and vote. It lies below retryingStableStore, which retries
-// when the disk is full and would also retry on a damaged one.
-type guardedStable struct {
-	raft.StableStore
-	store *Store
-}
-
-// Set implements raft.StableStore.
-func (g guardedStable) Set(key, value []byte) error {
-	return g.store.halt(g.StableStore.Set(key, value))
-}
-
-// SetUint64 implements raft.StableStore.
-func (g guardedStable) SetUint64(key []byte, v uint64) error {
-	return g.store.halt(g.StableStore.SetUint64(key, v))
-}
-
 // report closes this node's connections and makes Guard return, if err is damage.
 func (s *Store) report(err error) {
 	if !errors.Is(err, sealed.ErrDamaged) {

@@ -200,7 +200,7 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 	}
 	s.logs = &watchedLogs{logs: contentLogs{wrap(disk), cfg.KeepContent}}
 	s.stable = &retryingStableStore{
-		StableStore: cfg.saves(guardedStable{disk, s}), logger: s.logger, closing: s.closing, failed: s.failed,
+		StableStore: cfg.saves(disk), halt: s.halt, logger: s.logger, closing: s.closing, failed: s.failed,
 		fence: func() { s.stream.fence(termNotSaved) },
 	}
 	s.lookAtDisk()

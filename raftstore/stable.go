@@ -23,8 +23,9 @@ type retryingStableStore struct {
 	raft.StableStore
 	logger  *slog.Logger
 	closing <-chan struct{}
-	fence   func()       // shuts the connections, for good
-	failed  chan<- error // with room for one
+	fence   func()            // shuts the connections, for good
+	halt    func(error) error // does not return if the error is damage, which must not be retried
+	failed  chan<- error      // with room for one
 
 	begun   atomic.Pointer[time.Time] // since when a write has been going on; nil: none is
 	trouble atomic.Pointer[string]    // why the write that is going on has failed so far
@@ -49,7 +50,7 @@ func (s *retryingStableStore) save(do func() error) error {
 	s.begun.Store(&now)
 	defer s.begun.Store(nil)
 	for {
-		err := do()
+		err := s.halt(do())
 		if err == nil {
 			if s.trouble.Swap(nil) != nil {
 				s.logger.Info("Raft's term and vote can be saved again")

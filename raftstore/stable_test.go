@@ -33,6 +33,7 @@ func (r *refusingStable) SetUint64(key []byte, val uint64) error {
 func newSteadfast(disk raft.StableStore) (s *retryingStableStore, closing chan struct{}, failed chan error, fenced *bool) {
 	closing, failed, fenced = make(chan struct{}), make(chan error, 1), new(bool)
 	return &retryingStableStore{
+		halt:        new(Store).halt,
 		StableStore: disk, logger: slog.New(slog.DiscardHandler), closing: closing, failed: failed,
 		fence: func() { *fenced = true },
 	}, closing, failed, fenced
