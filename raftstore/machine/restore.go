@@ -52,24 +52,13 @@ func (r *stateRestorer) read(from io.Reader) error {
 	if err := r.header(first.GetHeader()); err != nil {
 		return err
 	}
-	for {
-		rec, err := in.next()
-		if err != nil {
-			return err
-		}
-		if t := rec.GetTrailer(); t != nil {
-			if err := in.Check(t.GetRecords(), t.GetDigest()); err != nil {
-				return err
-			}
-			if have := r.below + manifest.Revision(len(r.history)); have != r.revision+1 {
-				return fmt.Errorf("history ends before revision %d, the snapshot's is %d", have, r.revision)
-			}
-			return nil
-		}
-		if err := r.record(rec); err != nil {
-			return fmt.Errorf("record %d: %w", in.Count()-1, err)
-		}
+	if err := in.each(r.record); err != nil {
+		return err
 	}
+	if have := r.below + manifest.Revision(len(r.history)); have != r.revision+1 {
+		return fmt.Errorf("history ends before revision %d, the snapshot's is %d", have, r.revision)
+	}
+	return nil
 }
 
 func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
@@ -247,25 +236,29 @@ func (r snapshotReader) next() (*pb.SnapshotRecord, error) {
 	return rec, r.Next(rec)
 }
 
+// each calls fn for the remaining records, and checks the trailer.
+func (r snapshotReader) each(fn func(*pb.SnapshotRecord) error) error {
+	for {
+		rec, err := r.next()
+		if err != nil {
+			return err
+		}
+		if t := rec.GetTrailer(); t != nil {
+			return r.Check(t.GetRecords(), t.GetDigest())
+		}
+		if err := fn(rec); err != nil {
+			return fmt.Errorf("record %d: %w", r.Count()-1, err)
+		}
+	}
+}
+
 // CheckSnapshot reads a snapshot to its end and reports whether it is whole. It
 // looks at the digest alone, so it also checks a snapshot of a newer format.
 func CheckSnapshot(from io.Reader) error {
 	in := newSnapshotReader(from)
-	for {
-		rec, err := in.next()
-		if err != nil {
-			return err
-		}
-		t, ok := rec.GetOf().(*pb.SnapshotRecord_Trailer)
-		if !ok {
-			continue
-		}
-		if err := in.Check(t.Trailer.GetRecords(), t.Trailer.GetDigest()); err != nil {
-			return err
-		}
-		if !in.AtEnd() {
-			return errors.New("something follows its end")
-		}
-		return nil
+	err := in.each(func(*pb.SnapshotRecord) error { return nil })
+	if err == nil && !in.AtEnd() {
+		return errors.New("something follows its end")
 	}
+	return err
 }
