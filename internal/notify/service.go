@@ -9,17 +9,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
 )
 
-// Dialer returns the shared connection to a member.
-type Dialer interface {
-	Dial(context.Context, cluster.NodeID) (*grpc.ClientConn, error)
-}
-
 // PollOver returns a Config.Poll that uses the cluster's port.
-func PollOver(d Dialer) func(context.Context, cluster.NodeID, Request) (Answer, error) {
+func PollOver(d peers.Dialer) func(context.Context, cluster.NodeID, Request) (Answer, error) {
 	return func(ctx context.Context, id cluster.NodeID, req Request) (Answer, error) {
 		conn, err := d.Dial(ctx, id)
 		if err != nil {

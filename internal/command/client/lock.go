@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/policy/lease"
@@ -68,10 +68,9 @@ func (c Client) Locked(ctx context.Context, command Command, o LockOptions) erro
 		return err
 	}
 	holding, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var renewing sync.WaitGroup
-	defer renewing.Wait()
 	defer stop()
-	renewing.Go(func() { l.renew(holding); stop() })
+	stopRenewing := periodic.InBackground(holding, func(ctx context.Context) { l.renew(ctx); stop() })
+	defer stopRenewing()
 
 	before, err := l.sync(ctx, 0)
 	defer markWorking(lease.RunFile(o.DataDir, id))()
@@ -89,8 +88,7 @@ func (c Client) Locked(ctx context.Context, command Command, o LockOptions) erro
 		marker: lockVariable + "=" + id, orphaned: syscall.SIGKILL, mustStop: l.mustStop, stopTimeout: lease.StopTime - 2*time.Second,
 	})
 	after, err := l.sync(holding, begun)
-	stop()
-	renewing.Wait()
+	stopRenewing()
 	if l.lost(ctx) {
 		// After a sync, the release tells the daemon at once that further edits are not the command's.
 		brief, cancel := context.WithTimeout(ctx, lease.RequestTimeout)
