@@ -168,8 +168,8 @@ func ServerOptions() []grpc.ServerOption {
 // got no answer, and a new connection gets none, either.
 // It returns an *EndedError if no daemon is left.
 func hung(ctx context.Context, dir string, err error) error {
-	if status.Code(err) == codes.Unimplemented {
-		return fmt.Errorf("the daemon of %s runs an older version, which cannot do this: restart it", dir)
+	if status.Code(err) == codes.Unimplemented { // commands need the code to fall back on older calls
+		return status.Errorf(codes.Unimplemented, "the daemon of %s runs an older version, which cannot do this: restart it", dir)
 	}
 	if status.Code(err) != codes.Unavailable || len(status.Convert(err).Details()) > 0 || ctx.Err() != nil {
 		return err // the daemon answered, or the caller gave up

@@ -13,6 +13,8 @@ import (
 
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
@@ -119,5 +121,35 @@ func TestStoppedProcessIsRecognised(t *testing.T) {
 	}
 	if err := (&HungError{DataDir: "d", PID: 7, Stopped: true}).Error(); !strings.Contains(err, "`kill -CONT 7`") {
 		t.Error(err)
+	}
+}
+
+// Commands recognize an older daemon by the code, and people by the message.
+func TestCallThatTheDaemonLacks(t *testing.T) {
+	dir := t.TempDir()
+	ln, err := Listen(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	srv := grpc.NewServer()
+	go func() { _ = srv.Serve(ln) }() // Dial reports a failure
+	defer srv.Stop()
+	conn, err := Dial(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true}, "/newer/Stream")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := "the daemon of " + dir + " runs an older version, which cannot do this: restart it"
+	for kind, err := range map[string]error{
+		"call":   conn.Invoke(t.Context(), "/newer/Call", &emptypb.Empty{}, &emptypb.Empty{}),
+		"stream": stream.RecvMsg(&emptypb.Empty{}),
+	} {
+		if status.Code(err) != codes.Unimplemented || err.Error() != want {
+			t.Errorf("%s: %v (%s); want %s (Unimplemented)", kind, err, status.Code(err), want)
+		}
 	}
 }
