@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -118,11 +119,12 @@ func newPresetSwitch(t config.Tree, to string, cluster config.Tree) (presetSwitc
 	if err != nil {
 		return s, err
 	}
-	err = filepath.WalkDir(t.Path, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || path == t.Path {
+	root := realpath.Of(t.Path) // WalkDir does not follow a link
+	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || path == root {
 			return err
 		}
-		rel, err := filepath.Rel(t.Path, path)
+		rel, err := filepath.Rel(root, path)
 		if err != nil {
 			return err
 		}

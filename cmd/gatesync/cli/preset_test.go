@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,5 +48,16 @@ no longer ignored; these will be replicated: 0 paths
 	}
 	if r := run(t, "preset", "tomcat", "--data-dir", data); r.code != 0 || !strings.Contains(r.out, "already") {
 		t.Errorf("the second time: exit code %d, %s%s", r.code, r.out, r.stderr)
+	}
+}
+
+func TestPresetListsPathsBehindALinkedRoot(t *testing.T) {
+	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "current")
+	if err := errors.Join(os.Symlink(dir, link), os.WriteFile(filepath.Join(dir, "notes~"), nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	s, err := newPresetSwitch(config.Tree{Name: "server", Path: link}, "tomcat", config.Tree{})
+	if err != nil || !slices.Equal(s.Ignored, []jsonPath{{Path: "notes~"}}) {
+		t.Errorf("ignored: %v, %v; want notes~", s.Ignored, err)
 	}
 }
