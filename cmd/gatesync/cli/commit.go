@@ -33,9 +33,10 @@ func (o *commitFlags) forLog(cmd *cobra.Command, timeoutUsage string) {
 	fl.StringVarP(&o.Message, "message", "m", "", "message to record in the log")
 	fl.StringVar(&o.Author, "author", "", "author to record in the log (default: the login name)")
 	durationVar(fl, &o.Timeout, "timeout", timeoutUsage)
+	cmd.PreRunE = o.check
 }
 
-func (o *commitFlags) check(cmd *cobra.Command) error {
+func (o *commitFlags) check(cmd *cobra.Command, _ []string) error {
 	switch {
 	case o.Wait != "none" && o.Wait != "live" && o.Wait != "all":
 		return usage(cmd, fmt.Errorf("--wait %q: use live, all or none", o.Wait))

@@ -45,9 +45,6 @@ func (f *deployFlags) forID(cmd *cobra.Command) {
 
 // withDeploy checks the flags, and calls fn with the daemon.
 func (a *app) withDeploy(cmd *cobra.Command, f *deployFlags, fn func(context.Context, client.Client, client.DeployOptions) error) error {
-	if err := f.check(cmd); err != nil {
-		return err
-	}
 	rollout, err := parseRollout(f.rollout)
 	if err != nil {
 		return usage(cmd, err)

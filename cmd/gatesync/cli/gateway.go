@@ -31,7 +31,8 @@ type gatewayFlags struct {
 	added    bool            // addGateways has changed the settings
 }
 
-func (f *gatewayFlags) addGateway(cmd *cobra.Command) {
+func (f *gatewayFlags) addGateway(cmd *cobra.Command, a *app) {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return f.readGateways(cmd, a) }
 	fl := cmd.Flags()
 	fl.StringArrayVar(&f.gateways, "gateway", nil,
 		"KIND[=DIR]: find the trees and hooks of an installed wso2, nginx, haproxy or tomcat (repeatable)")

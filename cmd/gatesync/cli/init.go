@@ -25,12 +25,9 @@ a machine. Use init only if something else starts the daemon.`,
 		Example: `  gatesync init --gateway nginx --name gw1 --listen 10.0.0.1:7946`,
 	}
 	f.add(cmd)
-	f.addGateway(cmd)
+	f.addGateway(cmd, a)
 	secretFileFlag(cmd, &secretFile)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := f.readGateways(cmd, a); err != nil {
-			return err
-		}
 		if f.dryRun {
 			return a.dryRun(cmd, &f)
 		}

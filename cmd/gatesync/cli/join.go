@@ -19,9 +19,9 @@ type joinFlags struct {
 	adopt, again, witness, observer bool
 }
 
-func (f *joinFlags) add(cmd *cobra.Command) {
+func (f *joinFlags) add(cmd *cobra.Command, a *app) {
 	f.nodeFlags.add(cmd)
-	f.addGateway(cmd)
+	f.addGateway(cmd, a)
 	cmd.Flags().StringVar(&f.token, "token", "", "join token (GATESYNC_TOKEN keeps it out of the process list)")
 	secretFileFlag(cmd, &f.secretFile)
 	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "replicate files that exist only on this node")
@@ -81,12 +81,9 @@ member's place. A member that answers is never replaced.`,
   gatesync join 10.0.0.1:7946 --token gs1-… \
     --name gw2 --listen 10.0.0.2:7946 --gateway wso2=/opt/apim`,
 	}
-	f.add(cmd)
+	f.add(cmd, a)
 	cmd.Flags().BoolVar(&f.again, "again", false, "rejoin as a new member with this data directory")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := f.readGateways(cmd, a); err != nil {
-			return err
-		}
 		via, err := config.MemberAddress(args[0])
 		if err != nil {
 			return usage(cmd, err)

@@ -62,9 +62,6 @@ interruption. --if-changed skips that wait.`,
 			return usage(cmd, errors.New("--force has a meaning only with --delete"))
 		}
 		p.Preview = how.DryRun
-		if err := how.check(cmd); err != nil {
-			return err
-		}
 		var err error
 		if p.Rollout, err = parseRollout(rollout); err != nil {
 			return usage(cmd, err)

@@ -38,9 +38,6 @@ paths are not touched.
 		if r.Span, err = history.ParseSpan(args[0]); err != nil {
 			return usage(cmd, err)
 		}
-		if err := how.check(cmd); err != nil {
-			return err
-		}
 		return a.editNode(cmd.Context(), how.DryRun, func(ctx context.Context, c pb.LocalClient) error {
 			e := editCommand{app: a, daemon: a.client(c), how: how.CommitOptions, revert: r, differs: "is left to undo of " + r.Revisions()}
 			if e.edit, err = e.daemon.Revert(ctx, r, how.Timeout); err != nil {

@@ -45,9 +45,6 @@ Ignored paths are not touched.
 		if at.Newest() {
 			return usage(cmd, errors.New("name an earlier revision or time"))
 		}
-		if err := how.check(cmd); err != nil {
-			return err
-		}
 		return a.editNode(cmd.Context(), how.DryRun, func(ctx context.Context, c pb.LocalClient) error {
 			daemon := a.client(c)
 			edit, err := daemon.Rollback(ctx, tree, at, args[1:], how.Timeout)

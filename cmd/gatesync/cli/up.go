@@ -76,15 +76,12 @@ the file. The others wait for that file, and all keep its token valid.`,
   sudo gatesync up --service --tree files=/srv/files`,
 		Args: atMostOne("HOST:PORT"),
 	}
-	f.add(cmd)
+	f.add(cmd, a)
 	pathVar(cmd.Flags(), &f.tokenFile, "token-file", "file with the join token, or where the first node writes it")
 	cmd.Flags().BoolVar(&f.service, "service", false, "run the daemon as a systemd service that also starts at boot")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := f.complete(a, args); err != nil {
 			return usage(cmd, err)
-		}
-		if err := f.readGateways(cmd, a); err != nil {
-			return err
 		}
 		if f.dryRun {
 			return a.dryJoin(cmd, &f.joinFlags, f.members, f.tokenFile)
