@@ -66,10 +66,8 @@ func (a *app) showActions(actions []remote.Action) error {
 	if len(actions) == 0 {
 		return a.printResult(actions, "no actions\n")
 	}
-	rows := [][]string{{"TIME", "NODE", "BY", "RESULT", "ACTION"}}
-	for _, x := range actions {
-		rows = append(rows, []string{stamp(x.Time.UnixNano()), x.Node, x.String(), x.Result, x.Command + because(x.Error)})
-	}
-	table(a.textOut(), rows)
+	tableOf(a.textOut(), actions, []string{"TIME", "NODE", "BY", "RESULT", "ACTION"}, func(x remote.Action) []string {
+		return []string{stamp(x.Time.UnixNano()), x.Node, x.String(), x.Result, x.Command + because(x.Error)}
+	})
 	return a.printFacts(actions)
 }

@@ -146,12 +146,10 @@ func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 			}
 			return nil
 		}
-		rows := [][]string{{"ID", "TREE", "TIME", "REASON", "SIZE", "PATH"}}
-		for _, x := range all {
-			rows = append(rows, []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), copyReason(x),
-				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))})
-		}
-		table(a.Stdout, rows)
+		tableOf(a.Stdout, all, []string{"ID", "TREE", "TIME", "REASON", "SIZE", "PATH"}, func(x *pb.Conflict) []string {
+			return []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), copyReason(x),
+				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))}
+		})
 		fmt.Fprintln(a.Stderr, a.advise(
 			"\n`gatesync conflicts show ID` prints the content; `restore ID` uses it on all nodes; `drop ID` deletes it"))
 		return nil

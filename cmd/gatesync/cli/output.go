@@ -96,3 +96,8 @@ func listOf[T, U any](items []T, convert func(T) U) []U {
 	}
 	return all
 }
+
+// tableOf prints a table with one row for each item.
+func tableOf[T any](w io.Writer, items []T, head []string, row func(T) []string) {
+	table(w, append([][]string{head}, listOf(items, row)...))
+}

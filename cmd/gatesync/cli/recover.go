@@ -101,8 +101,7 @@ func (a *app) confirm(name string) error {
 func (a *app) showRecovery(f offline.RecoveryFacts) {
 	fmt.Fprintf(a.textOut(), "cluster %s, incarnation %d\nthis node %s (%s), %s: revision %d, log up to %d (term %d)\n\n",
 		f.Cluster, f.Incarnation, f.Name, f.Node, votes(f.Voter), f.Revision, f.LastIndex, f.LastTerm)
-	head := [][]string{{"MEMBER", "ROLE", "ADDRESS", "LAST HEARD", "NOW"}}
-	table(a.textOut(), append(head, listOf(f.Members, recoveryRow)...))
+	tableOf(a.textOut(), f.Members, []string{"MEMBER", "ROLE", "ADDRESS", "LAST HEARD", "NOW"}, recoveryRow)
 	fmt.Fprintln(a.textOut())
 	for _, t := range f.Trees {
 		fmt.Fprintf(a.textOut(), "tree %s: %s, root digest %.16s…\n", t.Name, text.Plural(t.Entries, "path"), t.RootDigest)

@@ -118,14 +118,12 @@ func (a *app) showRules(res *pb.RulesResponse, only string) error {
 		}
 	}
 	missing := unanswered(res.GetReports())
-	rows := [][]string{{"TREE", "RULE", "VALUE", "FROM"}}
-	for _, r := range all {
+	tableOf(a.textOut(), all, []string{"TREE", "RULE", "VALUE", "FROM"}, func(r jsonRule) []string {
 		if r.Nodes != nil {
 			r.From = "own settings of " + someNodes(r.Nodes)
 		}
-		rows = append(rows, []string{r.Tree, text.Printable(r.Key), text.Printable(r.Value), r.From})
-	}
-	table(a.textOut(), rows)
+		return []string{r.Tree, text.Printable(r.Key), text.Printable(r.Value), r.From}
+	})
 	for _, m := range missing {
 		fmt.Fprintf(a.textOut(), "no full answer from %s: %s\n", m.Node, m.Why)
 	}

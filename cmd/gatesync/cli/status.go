@@ -156,11 +156,9 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 	table(w, head)
 
 	fmt.Fprintln(w)
-	members := [][]string{{"MEMBER", "ROLE", "ADDRESS", "ALIVE", "APPLIED"}}
-	for _, m := range s.Members {
-		members = append(members, memberRow(s, m, now))
-	}
-	table(w, members)
+	tableOf(w, s.Members, []string{"MEMBER", "ROLE", "ADDRESS", "ALIVE", "APPLIED"}, func(m status.MemberStatus) []string {
+		return memberRow(s, m, now)
+	})
 	writeChosenNote(w, s.Members)
 	if line := proxyLine(s); line != "" {
 		fmt.Fprintln(w, line)

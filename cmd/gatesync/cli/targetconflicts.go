@@ -29,11 +29,9 @@ func (a *app) listKept(on nodeChoice) error {
 		fmt.Fprintln(a.Stdout, "no saved copies")
 		return nil
 	}
-	rows := [][]string{{"ID", "TREE", "TIME", "SIZE", "PATH", "WHY"}}
-	for _, k := range list {
-		rows = append(rows, []string{k.ID, k.Tree, stamp(k.Time), text.Size(k.Lost.Size), text.Path(string(k.Path)), k.Why})
-	}
-	table(a.Stdout, rows)
+	tableOf(a.Stdout, list, []string{"ID", "TREE", "TIME", "SIZE", "PATH", "WHY"}, func(k target.KeptItem) []string {
+		return []string{k.ID, k.Tree, stamp(k.Time), text.Size(k.Lost.Size), text.Path(string(k.Path)), k.Why}
+	})
 	fmt.Fprintln(a.Stderr, a.advise("\n`gatesync conflicts show ID` prints the content; `drop ID` deletes it"))
 	return nil
 }

@@ -161,15 +161,13 @@ func (a *app) listTargets(cmd *cobra.Command, _ []string) error {
 }
 
 func writeTargets(w io.Writer, list []status.TargetStatus, now time.Time) {
-	rows := [][]string{{"TARGET", "PUSHER", "STATE", "REVISION", "HELD", "ADDRESS"}}
-	for _, t := range list {
+	tableOf(w, list, []string{"TARGET", "PUSHER", "STATE", "REVISION", "HELD", "ADDRESS"}, func(t status.TargetStatus) []string {
 		state, pusher := t.State, cmp.Or(t.Pusher, "-")
 		if t.Since != nil {
 			state += " for " + text.Duration(max(0, now.Sub(*t.Since)).Round(time.Second))
 		}
-		rows = append(rows, []string{t.Name, pusher, state, text.Count(t.Revision), text.Count(t.Held), t.Address})
-	}
-	table(w, rows)
+		return []string{t.Name, pusher, state, text.Count(t.Revision), text.Count(t.Held), t.Address}
+	})
 }
 
 func (a *app) targetsRemoveCmd() *cobra.Command {

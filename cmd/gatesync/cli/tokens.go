@@ -33,12 +33,10 @@ be printed again.`,
 			fmt.Fprintln(a.Stderr, "there are no valid join tokens")
 			return nil
 		}
-		rows := [][]string{{"TOKEN", "EXPIRES", "USES LEFT", "USED BY"}}
-		for _, t := range res.GetTokens() {
+		tableOf(a.Stdout, res.GetTokens(), []string{"TOKEN", "EXPIRES", "USES LEFT", "USED BY"}, func(t *pb.OpenToken) []string {
 			left := int(t.GetUses()) - len(t.GetUsedBy())
-			rows = append(rows, []string{t.GetId(), stamp(t.GetExpiresNs()), fmt.Sprint(left), strings.Join(t.GetUsedBy(), ", ")})
-		}
-		table(a.Stdout, rows)
+			return []string{t.GetId(), stamp(t.GetExpiresNs()), fmt.Sprint(left), strings.Join(t.GetUsedBy(), ", ")}
+		})
 		return nil
 	})
 	return a.jsonFlag(cmd)

@@ -43,11 +43,9 @@ on its own machine.`,
 
 func (a *app) showTrees(s status.Settings) error {
 	trees := listTrees(s)
-	rows := [][]string{{"TREE", "PATH"}}
-	for _, t := range trees {
-		rows = append(rows, []string{t.Name, cmp.Or(text.Path(t.Path), "(not on this node)")})
-	}
-	table(a.textOut(), rows)
+	tableOf(a.textOut(), trees, []string{"TREE", "PATH"}, func(t listedTree) []string {
+		return []string{t.Name, cmp.Or(text.Path(t.Path), "(not on this node)")}
+	})
 	return a.printFacts(list(trees))
 }
 
