@@ -13,7 +13,6 @@ import (
 
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -29,12 +28,9 @@ func (a *app) rolloutActionCmd(action, short, long string) *cobra.Command {
 	if action == "abort" {
 		durationVar(cmd.Flags(), &o.timeout, "timeout", "how long to wait until the change is taken back")
 	}
+	onlyLogs := action == "pause" || action == "resume" // these change no tree
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		run := func(ctx context.Context, c pb.LocalClient) error { return o.run(ctx, a.client(c)) }
-		if action == "pause" || action == "resume" { // they only write to the log
-			return a.readNode(cmd.Context(), node.ClusterRequired, run)
-		}
-		return a.changeNode(cmd.Context(), run)
+		return a.editNode(cmd.Context(), onlyLogs, func(ctx context.Context, c pb.LocalClient) error { return o.run(ctx, a.client(c)) })
 	}
 	return a.jsonFlag(cmd)
 }

@@ -52,11 +52,7 @@ cluster. It is 5 if this node has no leader, including during an election. With
 		if watch {
 			return a.watchStatus(cmd.Context(), on)
 		}
-		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
-			s, err := client.Status(ctx, c)
-			if err != nil {
-				return err
-			}
+		return a.withStatus(cmd.Context(), on, func(a *app, s status.Status) error {
 			if err := a.showStatus(s); err != nil {
 				return err
 			}
@@ -101,11 +97,7 @@ func (a *app) watchStatus(ctx context.Context, on nodeChoice) error {
 		clear = "\x1b[H\x1b[2J"
 	}
 	return periodic.UntilError(ctx, watchInterval, func() error {
-		err := a.onNodes(ctx, on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
-			s, err := client.Status(ctx, c)
-			if err != nil {
-				return err
-			}
+		err := a.withStatus(ctx, on, func(a *app, s status.Status) error {
 			if a.json {
 				return a.printLine(a.diagnosed(s))
 			}
@@ -374,4 +366,15 @@ func memberNames(s status.Status) map[string]string {
 		names[m.ID] = m.Name
 	}
 	return names
+}
+
+// withStatus calls show with the status of each chosen node.
+func (a *app) withStatus(ctx context.Context, on nodeChoice, show func(*app, status.Status) error) error {
+	return a.onNodes(ctx, on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+		s, err := client.Status(ctx, c)
+		if err != nil {
+			return err
+		}
+		return show(a, s)
+	})
 }

@@ -25,11 +25,7 @@ Use the arrow keys to scroll and q to quit. Without a terminal, top prints once.
 		Example: "  gatesync top\n  ssh -t gw1 gatesync top",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.json {
-				s, err := a.daemonStatus(cmd.Context())
-				if err != nil {
-					return err
-				}
-				return a.showStatus(s)
+				return a.withStatus(cmd.Context(), nodeChoice{}, (*app).showStatus)
 			}
 			gatherer := &overview.Gatherer{}
 			source := func(ctx context.Context) (o *overview.Overview, err error) {
