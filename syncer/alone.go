@@ -3,9 +3,9 @@ package syncer
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/wait"
@@ -25,15 +25,14 @@ func (s *Syncer) untilStranded(ctx context.Context) (attempt context.Context, st
 	if s.cfg.Alone == nil && s.cfg.VoterFull == nil {
 		return attempt, cancel
 	}
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		for wait.For(attempt, strandedInterval) == nil {
+	stopWatching := periodic.InBackground(attempt, func(ctx context.Context) {
+		for wait.For(ctx, strandedInterval) == nil {
 			if s.stranded() {
 				cancel()
 			}
 		}
 	})
-	return attempt, func() { cancel(); watching.Wait() }
+	return attempt, func() { cancel(); stopWatching() }
 }
 
 // checkAlone answers a batch that cannot be committed now, so that the gateway can load it. The check sees it

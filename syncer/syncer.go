@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -179,12 +181,9 @@ func (s *Syncer) Run(ctx context.Context) error {
 			fn(ctx)
 		})
 	}
-	persisting, stopPersisting := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopPersisting()
-	persisting, persisted := pulse.Part(persisting, "records")
+	persisting, persisted := pulse.Part(context.WithoutCancel(ctx), "records")
 	defer persisted()
-	var last sync.WaitGroup
-	last.Go(func() { s.tree.RunRecords(persisting) })
+	stopPersisting := periodic.InBackground(persisting, s.tree.RunRecords)
 
 	var damaged error
 	wg.Go(func() {
@@ -200,7 +199,6 @@ func (s *Syncer) Run(ctx context.Context) error {
 	s.waiting.record(s.loop.Waiting)
 	s.background.Wait()
 	stopPersisting() // last, because all others hand their results to it
-	last.Wait()
 	if damaged != nil {
 		return fmt.Errorf("tree %s: %w; start the node again: it sets the damaged file aside, "+
 			"and holds files that differ from the committed ones", s.cfg.Tree, damaged)
@@ -218,14 +216,7 @@ func (s *Syncer) Close() error {
 }
 
 // Closed reports whether Close was called.
-func (s *Syncer) Closed() bool {
-	select {
-	case <-s.closed:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Syncer) Closed() bool { return await.IsClosed(s.closed) }
 
 // sweepInterval is how often an idle loop is told the time, so that it can free what its deletion
 // guard remembers of new files.

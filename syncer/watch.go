@@ -10,6 +10,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -130,11 +131,9 @@ func (w *watcher) close() error {
 
 // run reads events until ctx ends.
 func (w *watcher) run(ctx context.Context) {
-	var reading sync.WaitGroup
-	reading.Go(func() { w.readAll(ctx) })
+	defer periodic.InBackground(ctx, w.readAll)()
 	<-ctx.Done()
 	_ = w.close() // ends a waiting read
-	reading.Wait()
 }
 
 // readAll reads from the current notifier.

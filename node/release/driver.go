@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/gateway"
@@ -185,19 +186,11 @@ func (g *Gate) planner() *gateway.Planner {
 
 // until calls done under the lock, after each plan, until it returns true.
 func (g *Gate) until(ctx context.Context, done func(*gateway.Planner) bool) error {
-	for {
-		next := g.driver.decided.Next()
+	return await.Change(ctx, g.driver.decided.Next, func() bool {
 		g.mu.Lock()
-		ok := done(g.planner())
-		if g.mu.Unlock(); ok {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-next:
-		}
-	}
+		defer g.mu.Unlock()
+		return done(g.planner())
+	})
 }
 
 // refresh waits for a plan from facts that are newer than the call.

@@ -7,13 +7,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/policy/fullpath"
 	"github.com/gatesync/gatesync/internal/policy/rules"
@@ -111,23 +111,18 @@ func (a *app) typedRules(ctx context.Context, c pb.LocalClient, tree string, pre
 const memberRootsTimeout = 10 * time.Second
 
 // memberRoots returns the paths that a tree has on the members that answer.
-func (a *app) memberRoots(ctx context.Context, members []status.MemberStatus, tree string) []string {
+func (a *app) memberRoots(ctx context.Context, members []status.MemberStatus, tree string) (roots []string) {
 	ctx, cancel := context.WithTimeout(ctx, memberRootsTimeout)
 	defer cancel()
-	roots := make([]string, len(members))
 	_ = a.withDaemon(ctx, func(daemon grpc.ClientConnInterface) error { // without a daemon, no member can be asked
-		var asking sync.WaitGroup
-		for i, m := range members {
-			if m.Alive && !m.Witness {
-				asking.Go(func() {
-					s, _ := client.Status(ctx, remote.Node(daemon, m.Name)) // without an answer there are no trees
-					if j := slices.IndexFunc(s.Trees, func(t status.TreeStatus) bool { return t.Name == tree }); j >= 0 {
-						roots[i] = s.Trees[j].Path
-					}
-				})
+		gateways := slices.DeleteFunc(slices.Clone(members), func(m status.MemberStatus) bool { return !m.Alive || m.Witness })
+		roots = await.All(gateways, func(m status.MemberStatus) string {
+			s, _ := client.Status(ctx, remote.Node(daemon, m.Name)) // without an answer there are no trees
+			if i := slices.IndexFunc(s.Trees, func(t status.TreeStatus) bool { return t.Name == tree }); i >= 0 {
+				return s.Trees[i].Path
 			}
-		}
-		asking.Wait()
+			return ""
+		})
 		return nil
 	})
 	return roots

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/deploy"
@@ -168,11 +169,8 @@ func (c Client) Deploy(ctx context.Context, dataDir string, command Command, o D
 // releaseIfRevoked closes the lock if the deployment is aborted before ctx ends. A daemon that refuses
 // a commit waits for the lock before it puts the tree back.
 func releaseIfRevoked(ctx context.Context, lock *os.File) {
-	for wait.For(ctx, superviseInterval) == nil {
-		if deploy.Revoked(lock) {
-			_ = lock.Close() // nothing was written to it
-			return
-		}
+	if await.Poll(ctx, superviseInterval, func() bool { return deploy.Revoked(lock) }) == nil {
+		_ = lock.Close() // nothing was written to it
 	}
 }
 
