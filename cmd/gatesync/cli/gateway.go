@@ -42,11 +42,7 @@ func (f *gatewayFlags) addGateway(cmd *cobra.Command, a *app) {
 
 // readGateways reads --gateway, or its variable.
 func (f *gatewayFlags) readGateways(cmd *cobra.Command, a *app) error {
-	typed := f.gateways
-	if len(typed) == 0 {
-		typed = strings.Fields(a.env("GATEWAY", ""))
-	}
-	for _, s := range typed {
+	for _, s := range a.listOrEnv(f.gateways, "GATEWAY") {
 		r, err := setup.ParseRequest(s)
 		if err != nil {
 			return usage(cmd, err)

@@ -75,9 +75,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	if cfg.Name == "" {
 		return cfg, usage(cmd, errors.New("--name is missing: a name for this node, like gw1"))
 	}
-	if len(f.trees) == 0 {
-		f.trees = strings.Fields(a.env("TREE", ""))
-	}
+	f.trees = a.listOrEnv(f.trees, "TREE")
 	if len(f.trees) == 0 && len(f.requests) == 0 && !f.treeless {
 		return cfg, treeMissing(cmd)
 	}

@@ -125,3 +125,11 @@ func (a *app) variable(name string) (value string) {
 	}
 	return value
 }
+
+// listOrEnv returns the values of a repeatable flag, or else the words of a GATESYNC_ variable.
+func (a *app) listOrEnv(values []string, name string) []string {
+	if len(values) > 0 {
+		return values
+	}
+	return strings.Fields(a.env(name, ""))
+}

@@ -50,10 +50,10 @@ func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, er
 		return recovery{}, err
 	}
 	r := recovery{
-		do:    func() (offline.Recovered, error) { return recoverInDaemon(ctx, cfg.DataDir, res) },
 		close: func() error { return nil },
 		next:  "the daemon keeps running, and commits the edits that have waited.",
 	}
+	r.do = func() (offline.Recovered, error) { return r.inDaemon(ctx, cfg.DataDir, res) }
 	err = json.Unmarshal(res.GetFacts(), &r.facts)
 	return r, err
 }
@@ -67,16 +67,12 @@ func askRecovery(ctx context.Context, dataDir string, req *pb.RecoverRequest) (*
 	return pb.NewRecoveryClient(conn).Recover(ctx, req)
 }
 
-// recoverInDaemon has the daemon recover its node, and waits until it has opened that again.
-func recoverInDaemon(ctx context.Context, dataDir string, before *pb.RecoverResponse) (done offline.Recovered, err error) {
+// inDaemon has the daemon recover its node, and waits until it has opened that again.
+func (r recovery) inDaemon(ctx context.Context, dataDir string, before *pb.RecoverResponse) (done offline.Recovered, err error) {
 	ctx, cancel := context.WithTimeout(ctx, daemonRecoveryTimeout)
 	defer cancel()
 	_, err = askRecovery(ctx, dataDir, &pb.RecoverRequest{Inspect: true, Begin: true})
 	if status.Code(err) == codes.FailedPrecondition { // otherwise the daemon may have closed its socket before the answer was sent
-		return done, err
-	}
-	var facts offline.RecoveryFacts
-	if err := json.Unmarshal(before.GetFacts(), &facts); err != nil {
 		return done, err
 	}
 	for res := before; err != nil || res.GetOpenedNs() == before.GetOpenedNs(); res, err = askRecovery(ctx, dataDir, &pb.RecoverRequest{}) {
@@ -89,10 +85,11 @@ func recoverInDaemon(ctx context.Context, dataDir string, before *pb.RecoverResp
 		return done, err
 	}
 	now := file.CurrentIncarnation()
-	if now.Number() <= facts.Incarnation {
+	if now.Number() <= r.facts.Incarnation {
 		return done, errors.New("the daemon could not recover the cluster, and runs as before: see its log")
 	}
 	return offline.Recovered{
-		Cluster: facts.Cluster, Node: facts.Node, Incarnation: now.Number(), Revision: facts.Revision, OldLog: datadir.Dir(dataDir).OldRaft(now),
+		Cluster: r.facts.Cluster, Node: r.facts.Node, Incarnation: now.Number(), Revision: r.facts.Revision,
+		OldLog: datadir.Dir(dataDir).OldRaft(now),
 	}, nil
 }

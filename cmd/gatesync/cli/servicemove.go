@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -29,16 +28,15 @@ func (a *app) allowMove(ctx context.Context, req *pb.MoveTreeRequest) error {
 	if err := try(); err != nil {
 		return err
 	}
-	tree := req.GetTree()
 	cfg, err := a.load(nil)
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(cfg.Trees, func(t config.Tree) bool { return t.Name == tree || tree == "" && len(cfg.Trees) == 1 })
-	if i < 0 {
+	tree, err := oneTree(cfg.Trees, req.GetTree())
+	if err != nil {
 		return nil // the daemon names the trees
 	}
-	layout, _, err := a.serviceLayout(ctx, cfg, &systemd.Move{Tree: cfg.Trees[i], Dir: req.GetDir(), Link: req.GetLink()})
+	layout, _, err := a.serviceLayout(ctx, cfg, &systemd.Move{Tree: tree, Dir: req.GetDir(), Link: req.GetLink()})
 	if err != nil || systemd.RunsWith(ctx, layout) {
 		return err
 	}

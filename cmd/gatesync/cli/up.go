@@ -250,13 +250,9 @@ func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) error {
 	if share, err := filepath.Abs(f.settings.Share); err == nil && f.settings.Share != "" {
 		flags["share"] = share
 	}
-	typed := f.trees
-	if len(typed) == 0 {
-		typed = strings.Fields(a.env("TREE", ""))
-	}
 	var trees []config.Tree
 	var lines []string
-	for _, s := range typed {
+	for _, s := range a.listOrEnv(f.trees, "TREE") {
 		if t, err := a.parseTree(s); err != nil {
 			lines = append(lines, err.Error())
 		} else {
