@@ -19,7 +19,7 @@ import (
 
 // pushFlags are the flags of push, and of targets add.
 type pushFlags struct {
-	from, to           string
+	from               string
 	token              string
 	tokenFiles         []string
 	after, wait        string

@@ -66,9 +66,8 @@ that they can take over.`,
 	a.tokenFlags(cmd, f)
 	a.remoteFlags(cmd, f)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		f.to = args[1]
-		f.ignore = a.targetPatterns(f.to, f)
-		t, err := f.target(args[0])
+		f.ignore = a.targetPatterns(args[1], f)
+		t, err := f.target(args[0], args[1])
 		if err != nil {
 			return usage(cmd, err)
 		}
@@ -85,18 +84,17 @@ that they can take over.`,
 
 // target returns the target that the flags describe. It checks all that can be checked
 // here, because the pushes later run unattended.
-func (f *pushFlags) target(name string) (t cluster.Target, err error) {
+func (f *pushFlags) target(name, address string) (t cluster.Target, err error) {
 	t = cluster.Target{
-		Name: name, Address: f.to, Trees: f.trees, Delete: f.delete, Preset: f.preset, Ignore: f.ignore,
+		Name: name, Address: address, Trees: f.trees, Delete: f.delete, Preset: f.preset, Ignore: f.ignore,
 		RemoteBinary: f.remoteBinary, RemoteDataDir: f.remoteDataDir, RemoteReserve: f.remoteReserve,
 	}
-	if !target.Policy(f.delete).Valid() {
-		return t, fmt.Errorf("--delete=%s: use held, yes or no", f.delete)
-	}
-	if t.Limit, err = parseLimit(f.limit); err != nil {
+	o, err := f.options("")
+	if err != nil {
 		return t, err
 	}
-	if to, err := push.ParseAddress(f.to); err == nil && to.IsSSH() && !strings.HasPrefix(f.to, "ssh://") {
+	t.Limit = o.Limit
+	if to, err := push.ParseAddress(address); err == nil && to.IsSSH() && !strings.HasPrefix(address, "ssh://") {
 		t.Address = to.URL() // the form that every member reads
 	}
 	over, isSSH, err := target.ParseSSH(t.Address)
@@ -116,8 +114,8 @@ func (f *pushFlags) target(name string) (t cluster.Target, err error) {
 		return t, errors.New("--preset, --ignore and --remote-… are for targets over ssh; give them to `gatesync receive --listen` on the target instead")
 	}
 	t.RemoteBinary = ""
-	if _, _, err := net.SplitHostPort(f.to); err != nil {
-		return t, fmt.Errorf("%q is neither HOST:PORT nor ssh://…", f.to)
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		return t, fmt.Errorf("%q is neither HOST:PORT nor ssh://…", address)
 	}
 	tok, err := f.parseToken()
 	t.Token = tok.String()
