@@ -77,9 +77,7 @@ func (a *app) printPendingSettings(s status.Settings) {
 	if soon := slices.DeleteFunc(slices.Clone(s.Waiting), func(k string) bool { return slices.Contains(s.Restart, k) }); len(soon) > 0 {
 		fmt.Fprintf(&b, "changed, takes effect after `gatesync config reload`: %s\n", keyList(soon))
 	}
-	if s.Refused != "" {
-		fmt.Fprintf(&b, "a reload is refused now: %s\n", s.Refused)
-	}
+	printOptional(&b, "a reload is refused now: %s\n", s.Refused)
 	if len(s.Restart) > 0 {
 		fmt.Fprintf(&b, "changed, takes effect after a restart (`%s`): %s\n", restartDaemon, strings.Join(s.Restart, ", "))
 	}

@@ -167,9 +167,7 @@ func (a *app) printJoined(made offline.Made) {
 		as = ", an observer"
 	}
 	fmt.Fprintf(a.textOut(), "joined cluster %s as %s (%s)%s\n", made.Cluster, made.Name, made.Node, as)
-	if made.Replaced != "" {
-		fmt.Fprintf(a.textOut(), "it takes the place of %s, which does not answer\n", made.Replaced)
-	}
+	printOptional(a.textOut(), "it takes the place of %s, which does not answer\n", string(made.Replaced))
 	a.printAddress(made)
 	for _, t := range made.Found {
 		fmt.Fprintf(a.textOut(), "tree %s is in %s, as on that member\n", t.Name, t.Path)

@@ -162,12 +162,8 @@ func (a *app) showCommit(c manifest.Commit, names map[string]string, paths bool,
 	for _, r := range renames {
 		fmt.Fprintf(a.Stdout, "  renamed %s to %s", text.Path(string(r.From)), text.Path(string(r.To)))
 	}
-	if c.Message != "" {
-		fmt.Fprintf(a.Stdout, "  %q", c.Message)
-	}
-	if who := c.Origin.Person(); who != "" {
-		fmt.Fprintf(a.Stdout, "  by %s", text.Path(who))
-	}
+	printOptional(a.Stdout, "  %q", c.Message)
+	printOptional(a.Stdout, "  by %s", text.Path(c.Origin.Person()))
 	if c.Unchecked {
 		fmt.Fprint(a.Stdout, "  with --no-check")
 	}

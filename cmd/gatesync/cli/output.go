@@ -101,3 +101,14 @@ func listOf[T, U any](items []T, convert func(T) U) []U {
 func tableOf[T any](w io.Writer, items []T, head []string, row func(T) []string) {
 	table(w, append([][]string{head}, listOf(items, row)...))
 }
+
+// optional formats a part of a message. It returns "" if the value is empty.
+func optional(format, value string) string {
+	if value == "" {
+		return ""
+	}
+	return fmt.Sprintf(format, value)
+}
+
+// printOptional prints a part of a message, unless the value is empty.
+func printOptional(w io.Writer, format, value string) { fmt.Fprint(w, optional(format, value)) }

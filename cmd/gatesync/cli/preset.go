@@ -163,9 +163,7 @@ func (a *app) showPresetSwitch(s presetSwitch) {
 		return
 	}
 	fmt.Fprintf(a.textOut(), "tree %s: preset %s instead of %s\n", s.Tree, s.To, s.From)
-	if len(s.Patterns) > 0 {
-		fmt.Fprintf(a.textOut(), "also ignored: %s\n", strings.Join(s.Patterns, " "))
-	}
+	printOptional(a.textOut(), "also ignored: %s\n", strings.Join(s.Patterns, " "))
 	a.showPaths("ignored from now on; each node keeps its own copy", s.Ignored)
 	a.showPaths("no longer ignored; these will be replicated", s.Kept)
 	if s.Written {

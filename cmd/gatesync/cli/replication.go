@@ -12,11 +12,8 @@ func hooksText(runs []client.HookRun) string {
 	if failed := client.FailedHooks(runs); len(failed) > 0 {
 		return ", but " + strings.Join(failed, ", and ")
 	}
-	if len(runs) == 0 {
-		return ""
-	}
 	names := listOf(runs, func(r client.HookRun) string { return r.Hook })
-	return ", and " + strings.Join(names, " and ") + " succeeded"
+	return optional(", and %s succeeded", strings.Join(names, " and "))
 }
 
 var stateTexts = map[string]string{

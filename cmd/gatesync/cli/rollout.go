@@ -67,18 +67,12 @@ func writeRollouts(w io.Writer, rollouts []status.RolloutStatus, back *manifest.
 	}
 	for _, r := range rollouts {
 		fmt.Fprintf(w, "tree %s, %s: %s for %s\n", r.Tree, revisionsOf(r), r.State, text.Duration(now.Sub(r.Begun).Round(time.Second)))
-		if r.Why != "" {
-			fmt.Fprintln(w, "  "+text.Printable(r.Why))
-		}
+		printOptional(w, "  %s\n", text.Printable(r.Why))
 		var rows [][]string
 		for _, n := range r.Nodes {
 			state := rolloutTexts[n.State]
-			if n.Why != "" {
-				state += ": " + text.Printable(n.Why)
-			}
-			if len(n.With) > 0 {
-				state += " (shares its directory with " + strings.Join(n.With, ", ") + ")"
-			}
+			state += optional(": %s", text.Printable(n.Why))
+			state += optional(" (shares its directory with %s)", strings.Join(n.With, ", "))
 			rows = append(rows, []string{"  " + n.Name, state})
 		}
 		table(w, rows)

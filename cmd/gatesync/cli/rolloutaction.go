@@ -53,9 +53,7 @@ func (o rolloutAction) run(ctx context.Context, daemon client.Client) error {
 	}
 	verb := map[string]string{"pause": "paused", "resume": "resumed", "finish": "finished", "abort": "aborted"}[o.action]
 	why := fmt.Sprintf("%s by %s", verb, cmp.Or(o.app.person(), "somebody"))
-	if o.message != "" {
-		why += ": " + o.message
-	}
+	why += optional(": %s", o.message)
 	if _, err := daemon.SteerRollout(ctx, &pb.SteerRolloutRequest{Tree: r.Tree, Action: o.action, Why: why}); err != nil {
 		return err
 	}

@@ -77,12 +77,8 @@ func (a *app) showRevision(ctx context.Context, c client.Client, at history.Poin
 	}
 	fmt.Fprintf(a.Stdout, "revision %d of tree %s\n", commit.Revision, commit.Tree)
 	fmt.Fprintf(a.Stdout, "time:    %s\nnode:    %s\n", stamp(commit.Time), row.Name)
-	if row.Author != "" {
-		fmt.Fprintf(a.Stdout, "by:      %s\n", text.Path(row.Author))
-	}
-	if row.Message != "" {
-		fmt.Fprintf(a.Stdout, "message: %s\n", text.Path(row.Message))
-	}
+	printOptional(a.Stdout, "by:      %s\n", text.Path(row.Author))
+	printOptional(a.Stdout, "message: %s\n", text.Path(row.Message))
 	if row.NoCheck {
 		fmt.Fprintln(a.Stdout, "check:   skipped with --no-check")
 	}

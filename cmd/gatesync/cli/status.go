@@ -152,9 +152,7 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 		return memberRow(s, m, now)
 	})
 	writeChosenNote(w, s.Members)
-	if line := proxyLine(s); line != "" {
-		fmt.Fprintln(w, line)
-	}
+	printOptional(w, "%s\n", proxyLine(s))
 
 	for _, m := range s.Members {
 		for _, job := range m.Work {
@@ -295,9 +293,7 @@ func certificateLine(s status.Status, now time.Time) string {
 	if past := now.Sub(s.Node.CertificateExpires); past > 0 {
 		line = "expired " + ago(past)
 	}
-	if s.CA.Fingerprint != "" {
-		line += fmt.Sprintf("; CA %.16s…", s.CA.Fingerprint)
-	}
+	line += optional("; CA %.16s…", s.CA.Fingerprint)
 	if c := s.CA.Replacing; c != nil {
 		line += fmt.Sprintf("; %.16s… replaces %.16s…: %s", c.To, c.From, client.CAStep(c))
 	}

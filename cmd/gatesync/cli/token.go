@@ -120,9 +120,7 @@ func joinLine(s status.Status, token string) string {
 	line := []string{"gatesync join " + s.Node.Address + " --token " + token}
 	for _, t := range s.Trees {
 		tree := t.Name + "=" + t.Path
-		if t.Preset != "" {
-			tree += ",preset=" + t.Preset
-		}
+		tree += optional(",preset=%s", t.Preset)
 		line = append(line, "--tree "+text.Quote(tree))
 	}
 	if len(s.Trees) == 0 { // a witness does not know the paths

@@ -111,9 +111,7 @@ joins: a file that differs is replaced and a copy is saved. An additional one is
 			fmt.Fprintf(a.Stdout, "tree %s is replicated to %s now; `gatesync wait` returns when it is complete\n", t.Name, text.Path(t.Path))
 		default:
 			elsewhere := t.Name + "=PATH"
-			if t.Hooks.SharedWith != "" { // hooks belong to one node
-				elsewhere += ",shared_with=" + t.Hooks.SharedWith
-			}
+			elsewhere += optional(",shared_with=%s", t.Hooks.SharedWith) // hooks belong to one node
 			fmt.Fprintf(a.Stdout, "the cluster has a new tree %s, with the files of %s\n"+
 				"on each other node that is to have it, run: gatesync trees add %s\n", t.Name, text.Path(t.Path), elsewhere)
 		}

@@ -104,9 +104,4 @@ func (r *verifyReport) finish() error {
 }
 
 // because returns a reason in parentheses, "" when there is none.
-func because(why string) string {
-	if why == "" {
-		return ""
-	}
-	return " (" + why + ")"
-}
+func because(why string) string { return optional(" (%s)", why) }

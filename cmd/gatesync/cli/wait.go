@@ -130,15 +130,10 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 			fmt.Fprintf(a.textErr(), "no gateway was asked about tree %s, because it has no hooks for apply or health\n", tree)
 		}
 	}
-	if lost := client.DescribeLost(res, pb.LostEdit_MENTION); lost != "" {
-		fmt.Fprintln(a.textErr(), "the gateways do not run these earlier edits of this node:"+a.advise(lost))
-	}
-	if at := res.GetTargets(); len(at) > 0 {
-		fmt.Fprintf(a.textOut(), "it is applied by the targets %s\n", strings.Join(at, ", "))
-	}
-	if dead := res.GetDead(); len(dead) > 0 {
-		fmt.Fprintf(a.textErr(), "did not wait for these nodes, because they do not answer: %s\n", strings.Join(dead, ", "))
-	}
+	lost := client.DescribeLost(res, pb.LostEdit_MENTION)
+	printOptional(a.textErr(), "the gateways do not run these earlier edits of this node:%s\n", a.advise(lost))
+	printOptional(a.textOut(), "it is applied by the targets %s\n", strings.Join(res.GetTargets(), ", "))
+	printOptional(a.textErr(), "did not wait for these nodes, because they do not answer: %s\n", strings.Join(res.GetDead(), ", "))
 	if held := res.GetHeld(); len(held) > 0 {
 		fmt.Fprintf(a.textErr(), "waiting for a decision:\n  %s\n"+
 			"%s lists the changes, with the reason and the command that resolves each\n",
@@ -194,10 +189,7 @@ func appliedLine(res *pb.WaitResponse) string {
 		}
 	}
 	line := fmt.Sprintf("revision %s is applied by %s", text.Count(res.GetRevision()), cmp.Or(strings.Join(well, ", "), "no live member"))
-	if len(failed) > 0 {
-		line += "\nits files are on " + strings.Join(failed, ", ") + ", but a hook has failed there"
-	}
-	return line
+	return line + optional("\nits files are on %s, but a hook has failed there", strings.Join(failed, ", "))
 }
 
 // list returns s, or an empty slice for nil, which JSON would show as null.
