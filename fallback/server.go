@@ -150,6 +150,9 @@ func (s *server) prepare(ctx context.Context, o blobInfo, deliver func(*pb.Fetch
 	defer cancel(nil)
 	defer context.AfterFunc(s.push.ctx, func() { cancel(ErrClosed) })()
 	stop := s.push.keepingAlive(func() {
+		if ctx.Err() != nil {
+			return
+		}
 		if err := deliver(&pb.FetchResponse{}); err != nil {
 			cancel(err)
 		}
