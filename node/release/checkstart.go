@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,6 +37,7 @@ type checkStarter struct {
 	warning    atomic.Pointer[string]
 
 	logs, scratch []string // see allowWrites
+	learned       []write  // from the errors of earlier runs
 }
 
 // namespaceEffect is what a user namespace does to this check.
@@ -74,6 +76,7 @@ func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (
 	}
 	result, err := s.inView(ctx, run, output)
 	for err == nil && result.Exit != "" && s.usesService() && s.allowWrites(findWrites(readOnlyError, output.String())) {
+		s.learned = append(s.learned, findWrites(readOnlyError, output.String())...)
 		output.reset()
 		result, err = s.inView(ctx, run, output)
 	}
@@ -94,8 +97,9 @@ func (s *checkStarter) usesService() bool { return s.service.Installed() && !s.c
 func (s *checkStarter) allowNamedWrites() {
 	s.logs, s.scratch = nil, nil
 	s.references.update(s.checked, s.cfg.Content)
-	for _, file := range s.references.files {
-		s.allowWrites(file.writes)
+	s.allowWrites(s.learned)
+	for _, p := range slices.Sorted(maps.Keys(s.references.files)) {
+		s.allowWrites(s.references.files[p].writes)
 	}
 }
 
