@@ -114,7 +114,7 @@ func (r *hookRunner) execute(ctx context.Context, plan gateway.Plan, gates []*Ga
 func (r *hookRunner) needsReload(ctx context.Context, plans []gateway.TreePlan, gates []*Gate) bool {
 	var files []string
 	apply, _ := config.CommandWords(r.cfg.Hooks.Apply) // validated
-	maySkip := r.cfg.Hooks.AwaitsWriters() && workers.OnlyLoads(apply) && workers.IsReload(apply)
+	maySkip := r.cfg.Hooks.AwaitsWriters() && workers.OnlyLoads(apply, r.cfg.Hooks.PIDFile) && workers.IsReload(apply)
 	for i, g := range gates {
 		var listed *manifest.Ignore
 		if g.cfg.NoReload != nil {

@@ -13,7 +13,7 @@ import (
 // readsAny reports whether a reload may read one of some changed or removed files and directories, whose paths are absolute.
 func (r *hookRunner) readsAny(ctx context.Context, files []string) bool {
 	apply, _ := config.CommandWords(r.cfg.Hooks.Apply) // validated
-	if !workers.OnlyLoads(apply) || ctx.Err() != nil {
+	if !workers.OnlyLoads(apply, r.cfg.Hooks.PIDFile) || ctx.Err() != nil {
 		return true
 	}
 	conf, err := r.readConf()

@@ -57,8 +57,17 @@ func TestWhatACommandDoes(t *testing.T) {
 		"script":                                            {},
 	} {
 		words, err := config.CommandWords(command)
-		if err != nil || IsReload(words) != want.reload || OnlyLoads(words) != want.onlyLoads {
+		if err != nil || IsReload(words) != want.reload || OnlyLoads(words, "/pid") != want.onlyLoads {
 			t.Errorf("%s: %v; want %+v", command, err, want)
+		}
+	}
+}
+
+func TestASignalToAnotherProgramIsNoPlainReload(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]bool{"/run/confd.pid": false, "/run/web.pid": true} {
+		if got := OnlyLoads([]string{"pkill", "-HUP", "-F", file}, "/run/web.pid"); got != want {
+			t.Errorf("%s: %t", file, got)
 		}
 	}
 }

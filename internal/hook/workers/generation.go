@@ -3,6 +3,7 @@ package workers
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -87,10 +88,12 @@ func IsReload(args []string) bool {
 var gatewayUnit = regexp.MustCompile(`^(nginx|openresty|haproxy)($|[.@])`)
 
 // OnlyLoads reports whether a command does nothing but reload or restart nginx or HAProxy. Any other one may read files itself.
-func OnlyLoads(args []string) bool {
+// pidFile is that of the gateway.
+func OnlyLoads(args []string, pidFile string) bool {
 	if len(args) == 3 && strings.HasSuffix(args[0], "systemctl") { // with any verb
 		return gatewayUnit.MatchString(args[2])
 	}
 	t := parse(args)
-	return !t.compound && (t.direct || t.byName || t.pidFile != "" || gatewayUnit.MatchString(t.unit))
+	byPID := t.pidFile != "" && (t.pidFile == pidFile || slices.Contains(args, pidFile) || gatewayUnit.MatchString(filepath.Base(t.pidFile)))
+	return !t.compound && (t.direct || t.byName || byPID || gatewayUnit.MatchString(t.unit))
 }
