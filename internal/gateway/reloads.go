@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"slices"
 	"time"
 )
 
@@ -75,9 +76,10 @@ func (p *Planner) noteReload(d draft) {
 }
 
 // doubtTrial keeps a loaded change from passing if the gateway may have read later edits, which can hide its harm.
-// The hooks run again when those edits are committed or gone.
+// The hooks run again when those edits are committed or gone. Behind queued edits they would wait for this very trial.
 func (p *Planner) doubtTrial(t *Tree) {
-	if k := t.Tracker; p.goesAlone(t) && k.record.Loaded.Revision > t.Log.Rollout.Base && (t.Disk.Unfinished || t.Disk.Changing) {
+	edited := (t.Disk.Unfinished || t.Disk.Changing) && !slices.ContainsFunc(p.Trees, p.isQueued)
+	if k := t.Tracker; p.goesAlone(t) && k.record.Loaded.Revision > t.Log.Rollout.Base && edited {
 		k.record.Dirty, k.uncommittedUpTo = true, max(k.uncommittedUpTo, k.record.Loaded.Generation)
 	}
 }
@@ -101,18 +103,19 @@ func (p *Planner) beginApply(plan *Plan) {
 	}
 }
 
-// endApply notes the result of `apply`, which is nil if it was cancelled.
+// endApply notes the result of `apply`, which is nil if it was cancelled or postponed.
 func (p *Planner) endApply(now time.Time, result *Run) {
-	if result != nil {
-		p.workers = p.Workers.ID
+	if result == nil {
+		return
 	}
+	p.workers = p.Workers.ID
 	for _, t := range p.Trees {
-		if t.read = nil; result != nil && result.OK {
+		if t.read = nil; result.OK {
 			t.read = t.next
 			t.noteDraftRead(true)
 		}
 	}
-	if result != nil && result.Restarted {
+	if result.Restarted {
 		p.starts = append(p.starts[max(0, len(p.starts)-maxStarts+1):], now)
 	}
 }

@@ -30,7 +30,11 @@ func addRelease(state *pb.TreeState, gate *release.Gate) {
 		g.Failure = &pb.GatewayFailure{Revision: uint64(f.Revision), ByChange: f.ByChange, Stopped: f.Process == gateway.Stopped}
 		g.Failure.Received, g.Failure.Confirmed = h.Received, h.Confirmed
 	}
-	g.Unasked, g.AwaitsWriter = h.Unasked, gate.Waits().At(gateway.Load).Cause == gateway.ByWriter
+	stage := gateway.Load
+	if !h.Busy && !h.Failure.Lasts() { // no reload is due, but the next one would wait
+		stage = gateway.Propose
+	}
+	g.Unasked, g.AwaitsWriter = h.Unasked, gate.Waits().At(stage).Cause == gateway.ByWriter
 	if g.GetObstacle() == nil {
 		g.Obstacle = GateObstacle(gate)
 	}
