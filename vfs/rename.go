@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/oldkernel"
 )
 
@@ -86,10 +87,7 @@ func (r Renamer) move(from, to string) error {
 	if err := r.ask("Rename", from); err != nil {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
 	}
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(to))
+	return atomicfile.Rename(from, to)
 }
 
 func (r Renamer) ask(op, path string) error {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/oldkernel"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/hook/sandbox"
@@ -107,10 +108,7 @@ func (sw pathSwitch) placeLink() error {
 	if sw.Method == ByExchange {
 		return vfs.Renamer{}.Exchange(sw.newLink(), sw.Link)
 	}
-	if err := os.Rename(sw.newLink(), sw.Link); err != nil {
-		return err
-	}
-	return vfs.SyncDir(filepath.Dir(sw.Link))
+	return atomicfile.Rename(sw.newLink(), sw.Link)
 }
 
 // settleLink removes what an interrupted switch has left, and reports whether the link was placed.

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"os"
 
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // divergedRaft keeps the last log that was not the cluster's. rebuiltRaft is its successor until
@@ -21,7 +21,7 @@ func (d Dir) rebuiltRaft() string  { return d.Path("raft.rebuilt") }
 // start repeats the steps after a crash.
 func (d Dir) replaceAbandonedLog(f *NodeFile, logger *slog.Logger) error {
 	if !raftstore.Exists(d.Raft()) && raftstore.Exists(d.rebuiltRaft()) {
-		return d.rename(d.rebuiltRaft(), d.Raft()) // a crash came between the two renames below
+		return atomicfile.Rename(d.rebuiltRaft(), d.Raft()) // a crash came between the two renames below
 	}
 	why, err := raftstore.Abandoned(d.Raft())
 	if why == "" || err != nil {
@@ -38,17 +38,10 @@ func (d Dir) replaceAbandonedLog(f *NodeFile, logger *slog.Logger) error {
 	if err := raftstore.WriteSuccessor(d.Raft(), d.rebuiltRaft()); err != nil {
 		return err
 	}
-	if err := d.rename(d.Raft(), d.divergedRaft()); err != nil {
+	if err := atomicfile.Rename(d.Raft(), d.divergedRaft()); err != nil {
 		return err
 	}
-	return d.rename(d.rebuiltRaft(), d.Raft())
-}
-
-func (d Dir) rename(from, to string) error {
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return vfs.SyncDir(string(d))
+	return atomicfile.Rename(d.rebuiltRaft(), d.Raft())
 }
 
 // forgetAgreement voids the records of the trees, and notes the rebuild in node.json.

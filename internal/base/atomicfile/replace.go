@@ -15,8 +15,7 @@ type Owner struct{ UID, GID int }
 // Replace writes content to a temporary file and renames it to path. It flushes the file and its
 // directory. If owner is nil, the file belongs to the user of this process.
 func Replace(path string, content []byte, mode os.FileMode, owner *Owner) error {
-	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, filepath.Base(path)+TempPattern)
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+TempPattern)
 	if err != nil {
 		return err
 	}
@@ -31,10 +30,15 @@ func Replace(path string, content []byte, mode os.FileMode, owner *Owner) error 
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(f.Name(), path); err != nil {
+	return Rename(f.Name(), path)
+}
+
+// Rename renames a file or a directory, and flushes the directory that has the new name.
+func Rename(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	return SyncDir(dir)
+	return SyncDir(filepath.Dir(to))
 }
 
 // SyncDir flushes the names in a directory.
@@ -58,8 +62,5 @@ func Create(path string, fill func(temp string) error) error {
 	if err := fill(temp); err != nil {
 		return err
 	}
-	if err := os.Rename(temp, path); err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
+	return Rename(temp, path)
 }
