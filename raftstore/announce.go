@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/tasks"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // announcer tells the other Raft members at once what is committed. Raft itself tells them
@@ -71,17 +71,12 @@ func (a *announcer) having(index, term uint64) map[raft.ServerID]memberProgress 
 
 // await waits until a member has stored everything up to an entry, and reports whether it has.
 func (a *announcer) await(ctx context.Context, id raft.ServerID, index uint64, within time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	for {
+	return await.PollWithin(ctx, within, 10*time.Millisecond, func() bool {
 		a.mu.Lock()
+		defer a.mu.Unlock()
 		m := a.members[id]
-		has := m != nil && m.has.PrevLogEntry >= index
-		a.mu.Unlock()
-		if has || wait.For(ctx, 10*time.Millisecond) != nil {
-			return has
-		}
-	}
+		return m != nil && m.has.PrevLogEntry >= index
+	}) == nil
 }
 
 // committed announces that an entry of this term is committed.

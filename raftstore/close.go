@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 const (
@@ -53,12 +54,7 @@ func (s *Store) close() error {
 }
 
 func (s *Store) isClosing() bool {
-	select {
-	case <-s.closing:
-		return true
-	default:
-		return false
-	}
+	return await.IsClosed(s.closing)
 }
 
 // handOver gives leadership to another voter, so that the cluster need not notice

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -57,9 +58,7 @@ func (s *Store) Redial() { s.transport.absent.news.Send() }
 
 // leads implements absentees.leads.
 func (t *validatingTransport) leads(id raft.ServerID, term uint64) bool {
-	select {
-	case <-t.ready:
-	default:
+	if !await.IsClosed(t.ready) {
 		return false
 	}
 	members := t.raft.GetConfiguration().Configuration().Servers

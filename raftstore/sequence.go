@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -53,19 +54,14 @@ func (q *sequence) skipTo(used uint64) {
 
 // take returns the next sequence. It waits while too many proposals are open. The
 // caller must release the sequence when the proposal has ended.
-func (q *sequence) take(ctx context.Context) (uint64, error) {
-	for {
-		freed := q.freed.Next()
-		seq, err := q.tryTake()
-		if seq != 0 || err != nil {
-			return seq, err
-		}
-		select {
-		case <-freed:
-		case <-ctx.Done():
-			return 0, fmt.Errorf("too many proposals of this node are waiting for an answer: %w", ctx.Err())
-		}
+func (q *sequence) take(ctx context.Context) (seq uint64, err error) {
+	if ended := await.Change(ctx, q.freed.Next, func() bool {
+		seq, err = q.tryTake()
+		return seq != 0 || err != nil
+	}); ended != nil {
+		return 0, fmt.Errorf("too many proposals of this node are waiting for an answer: %w", ended)
 	}
+	return seq, err
 }
 
 // tryTake returns 0 if too many proposals are open.

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -135,8 +134,7 @@ func (f fence) enter(ctx context.Context, l *link, hello *pb.PushHello) (guarded
 // is one, watch cancels the context and closes the stream.
 func (f fence) watch(ctx context.Context, l *link, cluster string, m pusherMark) (guarded context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	var watching sync.WaitGroup
-	watching.Go(func() {
+	stopWatching := periodic.InBackground(ctx, func(ctx context.Context) {
 		periodic.Every(ctx, fenceCheckInterval, func() {
 			if marks, err := f.read(); err == nil && marks[cluster] != m {
 				stale := staleError(marks[cluster], m)
@@ -147,7 +145,7 @@ func (f fence) watch(ctx context.Context, l *link, cluster string, m pusherMark)
 	})
 	return ctx, func() {
 		cancel(nil)
-		watching.Wait()
+		stopWatching()
 	}
 }
 
