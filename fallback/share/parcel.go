@@ -1,6 +1,7 @@
 package share
 
 import (
+	"bufio"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -146,7 +147,7 @@ func (s *Share) write(ctx context.Context, dir *os.Root, name string, refs []man
 	if err != nil {
 		return err
 	}
-	w := &parcelWriter{share: s, ctx: ctx, f: f, began: time.Now(), buf: make([]byte, 0, parcelChunk)}
+	w := bufio.NewWriterSize(&parcelWriter{share: s, ctx: ctx, f: f, began: time.Now(), size: sizeOf(refs)}, parcelChunk)
 	defer func() {
 		if err != nil {
 			_ = s.gate.Close("remove", func() error { return errors.Join(f.Close(), dir.Remove(part)) })
@@ -157,7 +158,7 @@ func (s *Share) write(ctx context.Context, dir *os.Root, name string, refs []man
 			return err
 		}
 	}
-	if err := w.flush(true); err != nil {
+	if err := w.Flush(); err != nil {
 		return err
 	}
 	return s.gate.Do("rename", func() error {
@@ -194,52 +195,33 @@ func (o storeReader) Read(b []byte) (int, error) {
 }
 
 // parcelWriter writes to the share in large pieces, each through the gate. A call that
-// hangs keeps its buffer, so after a failure the buffer is not used again.
+// hangs keeps its buffer, which a bufio.Writer does not use again after a failure.
 type parcelWriter struct {
 	share *Share
 	ctx   context.Context
 	f     *os.File
 	began time.Time
-	buf   []byte
+	size  int64 // of the whole parcel
 	sent  int64
 }
 
+// Write writes one piece.
 func (w *parcelWriter) Write(b []byte) (int, error) {
-	n := len(b)
-	for len(b) > 0 {
-		k := min(len(b), cap(w.buf)-len(w.buf))
-		w.buf = append(w.buf, b[:k]...)
-		b = b[k:]
-		if len(w.buf) == cap(w.buf) {
-			if err := w.flush(false); err != nil {
-				return 0, err
-			}
-		}
-	}
-	return n, nil
-}
-
-// flush writes the buffer. At the end, or after parcelFlush bytes, it also waits until
-// the server has stored them.
-func (w *parcelWriter) flush(last bool) error {
 	if err := w.ctx.Err(); err != nil {
-		return err
+		return 0, err
 	}
-	b, f := w.buf, w.f
 	w.sent += int64(len(b))
-	sync := last || w.sent%parcelFlush == 0 // all pieces but the last are full
+	sync := w.sent == w.size || w.sent%parcelFlush == 0 // all pieces but the last are full
 	err := w.share.gate.Long("write", func() error {
-		if _, err := f.Write(b); err != nil || !sync {
+		if _, err := w.f.Write(b); err != nil || !sync {
 			return err
 		}
-		return f.Sync()
+		return w.f.Sync()
 	})
 	if err != nil {
-		w.buf = nil
-		return err
+		return 0, err
 	}
-	w.buf = w.buf[:0]
-	return w.share.checkRate(w.began, w.sent)
+	return len(b), w.share.checkRate(w.began, w.sent)
 }
 
 // checkRate fails for a transfer that is too slow to be worth it.
