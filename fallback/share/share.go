@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -162,7 +163,7 @@ func (s *Share) Run(ctx context.Context) error {
 			s.giveUp(err)
 		}
 		pause := s.limits.CheckEvery
-		if err != nil || s.unseenMembers() > 0 && tries < 30 {
+		if err != nil || len(s.unseenMembers()) > 0 && tries < 30 {
 			pause = s.limits.RetryEvery
 		}
 		timer.Reset(s.nextPause(pause))
@@ -234,8 +235,8 @@ func checkDirectory(top *os.Root, path string) (free int64, err error) {
 // client would remember for half a minute that the file does not exist.)
 func (s *Share) findMembers() error {
 	_, dir := s.directories()
-	for id, nonce := range s.memberNonces() {
-		if id == s.self || s.seenNonce(id) == nonce || !validNonce.MatchString(nonce) {
+	for id, nonce := range s.unseenMembers() {
+		if !validNonce.MatchString(nonce) {
 			continue
 		}
 		_, err := vfs.Pass(s.gate, "look for "+string(id), func() (fs.FileInfo, error) { return dir.Lstat(nodesDir + "/" + nonceFile(id, nonce)) }, nil)
@@ -254,20 +255,15 @@ func (s *Share) findMembers() error {
 	return nil
 }
 
-func (s *Share) seenNonce(id cluster.NodeID) string {
+// unseenMembers returns the nonces of other members that were not found on the share yet.
+func (s *Share) unseenMembers() map[cluster.NodeID]string {
+	nonces := maps.Clone(s.memberNonces())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.seenNonces[id]
-}
-
-// unseenMembers counts the members that have a share but were not found on this one.
-func (s *Share) unseenMembers() (n int) {
-	for id, nonce := range s.memberNonces() {
-		if id != s.self && nonce != "" && s.seenNonce(id) != nonce {
-			n++
-		}
-	}
-	return n
+	maps.DeleteFunc(nonces, func(id cluster.NodeID, nonce string) bool {
+		return id == s.self || nonce == "" || s.seenNonces[id] == nonce
+	})
+	return nonces
 }
 
 // Readers returns those of the nodes that see this very directory and have not failed
