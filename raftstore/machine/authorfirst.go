@@ -17,12 +17,7 @@ const authorFirstFormat feature = UntrackFormat
 // wasEmpty reports whether a tree had no entry before the newest commit.
 func (s *state) wasEmpty(t *tree) bool {
 	changes := s.history[len(s.history)-1].changes
-	for _, ch := range changes {
-		if ch.old != nil {
-			return false
-		}
-	}
-	return t.nodes.Len() == len(changes)
+	return t.nodes.Len() == len(changes) && !slices.ContainsFunc(changes, func(ch keptChange) bool { return ch.old != nil })
 }
 
 // releaseLimit returns the revision up to which a release goes. Only the gateway that goes first can get less than the newest.

@@ -67,13 +67,17 @@ func (m *Machine) Since(tree string, after manifest.Revision) ([]manifest.Commit
 	m.mu.Lock()
 	history, ok := m.since(after)
 	m.mu.Unlock()
-	var commits []manifest.Commit
+	return commitsOf(tree, history), ok
+}
+
+// commitsOf returns the commits of one tree.
+func commitsOf(tree string, history []keptCommit) (commits []manifest.Commit) {
 	for _, c := range history {
 		if c.about.Tree == tree {
 			commits = append(commits, c.commit())
 		}
 	}
-	return commits, ok
+	return commits
 }
 
 // since returns the commits above a revision. Callers share the slice, which is

@@ -58,8 +58,7 @@ func (m *Machine) Voters() []string {
 // call it in the order of the log, between the commands before and after that
 // entry.
 func (m *Machine) SetVoters(ids []string) {
-	sorted := slices.Clone(ids)
-	slices.Sort(sorted)
+	sorted := slices.Sorted(slices.Values(ids))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.voters = slices.Compact(sorted)
@@ -76,11 +75,7 @@ func FromMember(m cluster.Member) *pb.Member {
 }
 
 func (s *state) putMember(p *pb.PutMember, now int64) *pb.Outcome {
-	if o := s.admissible(p.GetMember()); o != nil {
-		return o
-	}
-	s.setMember(p.GetMember(), now)
-	return accepted()
+	return cmp.Or(s.admit(p.GetMember(), "", now), accepted())
 }
 
 // admissible returns nil if m may be a member, and otherwise the refusal.

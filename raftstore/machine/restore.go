@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -205,11 +206,7 @@ func (r *stateRestorer) addSession(s *pb.SnapshotSession) error {
 	if _, ok := r.members[s.GetNode()]; !ok || s.GetSeq() == 0 || r.remembered(s.GetNode(), s.GetSeq()) != nil {
 		return fmt.Errorf("malformed session %s/%d", s.GetNode(), s.GetSeq())
 	}
-	outcome := s.GetOutcome()
-	if outcome == nil {
-		outcome = accepted()
-	}
-	r.remember(s.GetNode(), s.GetSeq(), outcome)
+	r.remember(s.GetNode(), s.GetSeq(), cmp.Or(s.GetOutcome(), accepted()))
 	return nil
 }
 

@@ -40,9 +40,7 @@ const RolloutAuthor = "rollout"
 
 // RolloutsKnown reports whether the format of the log has rollouts.
 func (m *Machine) RolloutsKnown() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.has(rolloutFormat)
+	return feature(m.Format()) >= rolloutFormat
 }
 
 // rollOut begins a rollout with a commit that has rules, or adds the commit to the one that is
@@ -84,11 +82,7 @@ func (s *state) asBefore(t *tree) bool {
 			continue
 		}
 		for _, ch := range c.changes {
-			var was manifest.Entry
-			if ch.old != nil {
-				was = ch.old.Entry
-			}
-			if !seen[ch.path] && !t.nodes.Entry(ch.path).Satisfies(was) {
+			if !seen[ch.path] && !t.nodes.Entry(ch.path).Satisfies(entryOf(ch.old)) {
 				return false
 			}
 			seen[ch.path] = true
@@ -212,14 +206,8 @@ func (s *state) revert(t *tree, c *pb.SteerRollout, now int64) *pb.Outcome {
 
 // asOf returns the files of a tree as of a revision that its rollout may go back to.
 func (s *state) asOf(t *tree, rev manifest.Revision) *manifest.Manifest {
-	var commits []manifest.Commit
 	all, _ := s.since(rev) // neededHistory keeps them
-	for _, c := range all {
-		if c.about.Tree == t.info.GetName() {
-			commits = append(commits, c.commit())
-		}
-	}
-	return manifest.View{Revision: s.revision, Manifest: t.nodes}.Before(rev, commits).Manifest
+	return manifest.View{Revision: s.revision, Manifest: t.nodes}.Before(rev, commitsOf(t.info.GetName(), all)).Manifest
 }
 
 // neededHistory returns the first revision that must stay in the history, because a rollout may
