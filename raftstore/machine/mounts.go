@@ -18,7 +18,7 @@ const mountsFormat feature = 2
 // maxSeen bounds the nodes that one report lists as seen, and as missing.
 const maxSeen = 256
 
-// treeRoots holds the reports about the roots of one tree. Frozen states share the values, so they are
+// treeRoots holds the reports about the roots of one tree. Frozen states share the messages, so those are
 // replaced and never changed.
 type treeRoots struct {
 	sightings map[string]*pb.PutSighting // by node
@@ -109,14 +109,12 @@ func (s *state) putSighting(p *pb.PutSighting) *pb.Outcome {
 		return o
 	}
 	t := s.trees[p.GetTree()]
-	next := t.places.clone()
 	if p.GetNonce() == "" {
-		delete(next.sightings, p.GetNode())
+		delete(t.places.sightings, p.GetNode())
 	} else {
-		next.sightings[p.GetNode()] = p
+		t.places.sightings[p.GetNode()] = p
 	}
-	next.regroup(p.GetNode())
-	t.places = next
+	t.places.regroup(p.GetNode())
 	return accepted()
 }
 
@@ -153,10 +151,10 @@ func (s *state) putSteward(p *pb.PutSteward) *pb.Outcome {
 	if old.GetEpoch() != p.GetEpoch() || !slices.Contains(old.GetMembers(), p.GetNode()) {
 		return refuse(CodeMount, "mount %s of tree %q has epoch %d and the members %v", old.GetId(), p.GetTree(), old.GetEpoch(), old.GetMembers())
 	}
-	next := t.places.clone()
-	next.epochs++
-	next.mounts[at] = &pb.SnapshotMount{Tree: p.GetTree(), Id: old.GetId(), Members: old.GetMembers(), Steward: p.GetNode(), Epoch: next.epochs}
-	t.places = next
+	t.places.epochs++
+	t.places.mounts[at] = &pb.SnapshotMount{
+		Tree: p.GetTree(), Id: old.GetId(), Members: old.GetMembers(), Steward: p.GetNode(), Epoch: t.places.epochs,
+	}
 	return accepted()
 }
 
@@ -165,13 +163,10 @@ func (s *state) leave(node string) {
 	s.targets.leave(node)
 	for _, t := range s.trees {
 		t.leaveRollout(node)
-		if t.places.sightings[node] == nil {
-			continue
+		if t.places.sightings[node] != nil {
+			delete(t.places.sightings, node)
+			t.places.regroup("")
 		}
-		next := t.places.clone()
-		delete(next.sightings, node)
-		next.regroup("")
-		t.places = next
 	}
 }
 

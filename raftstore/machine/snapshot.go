@@ -26,7 +26,7 @@ func (m *Machine) Freeze() *Frozen {
 	f.targets = m.targets.clone()
 	f.trees = make(map[string]*tree, len(m.trees))
 	for name, t := range m.trees {
-		f.trees[name] = &tree{info: t.info, nodes: t.share(), places: t.places, rollout: t.rollout, rolloutEpochs: t.rolloutEpochs}
+		f.trees[name] = &tree{info: t.info, nodes: t.share(), places: t.places.clone(), rollout: t.rollout, rolloutEpochs: t.rolloutEpochs}
 	}
 	f.tokens = make(map[string]*token, len(m.tokens))
 	for id, t := range m.tokens {
