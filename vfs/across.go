@@ -45,7 +45,7 @@ func (r *Root) PlaceCopy(name string, p manifest.Path, replace bool) error {
 			_ = unix.Unlinkat(dirfd, temp, 0)
 			return mountPoint(err)
 		}
-		return withDir(dirfd, ".", 0, fsync) // dirfd was opened with O_PATH
+		return withDir(dirfd, ".", fsync) // dirfd was opened with O_PATH
 	})
 }
 
@@ -146,7 +146,7 @@ func (r *Root) RemoveChecked(p manifest.Path, expect Stat) error {
 		if err := unix.Unlinkat(dirfd, temp, 0); err != nil {
 			return err
 		}
-		return withDir(dirfd, ".", 0, fsync)
+		return withDir(dirfd, ".", fsync)
 	})
 }
 

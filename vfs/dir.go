@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"path/filepath"
 	"slices"
@@ -120,17 +121,7 @@ func (r *Root) in(op string, p manifest.Path, fn func(dirfd int, name string) er
 // at calls fn with a new readable descriptor of the directory p. "" is the root. The
 // descriptor has its own read position.
 func (r *Root) at(op string, p manifest.Path, fn func(fd int) error) error {
-	open := func(dirfd int, name string) error {
-		fd, err := openat(dirfd, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
-		if errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP) {
-			return ErrNotDir
-		}
-		if err != nil {
-			return err
-		}
-		defer unix.Close(fd)
-		return fn(fd)
-	}
+	open := func(dirfd int, name string) error { return withSubdir(dirfd, name, ErrNotDir, fn) }
 	if p == "" {
 		return pathError(op, "", r.root.do(func(fd int) error { return open(fd, ".") }))
 	}
@@ -255,9 +246,17 @@ func stagedName(name string) error {
 	return nil
 }
 
-// withDir calls fn with a new readable descriptor of a directory, which it opens with additional flags.
-func withDir(dirfd int, name string, flags int, fn func(fd int) error) error {
-	fd, err := openat(dirfd, name, unix.O_RDONLY|unix.O_DIRECTORY|flags, 0)
+// withDir calls fn with a new readable descriptor of a directory. It follows no link.
+func withDir(dirfd int, name string, fn func(fd int) error) error {
+	return withSubdir(dirfd, name, nil, fn)
+}
+
+// withSubdir is withDir. If name is a link or a file, it returns noDir, or the error of the system if that is nil.
+func withSubdir(dirfd int, name string, noDir error, fn func(fd int) error) error {
+	fd, err := openat(dirfd, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
+	if errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP) {
+		return cmp.Or(noDir, err)
+	}
 	if err != nil {
 		return err
 	}

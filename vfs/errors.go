@@ -43,6 +43,8 @@ var (
 	ErrLeased = errors.New("the file is leased already")
 	// ErrName reports that a string is not the name of a single file.
 	ErrName = errors.New("not a single file name")
+
+	errNoParent = fmt.Errorf("%w: its parent is no directory", fs.ErrNotExist)
 )
 
 // pathError adds the operation and the path to an error.
@@ -58,7 +60,7 @@ func pathError(op, path string, err error) error {
 // below it. If the parent is a file or a symlink, the path does not exist.
 func parentError(err error) error {
 	if errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP) {
-		return fmt.Errorf("%w: its parent is no directory", fs.ErrNotExist)
+		return errNoParent
 	}
 	return err
 }

@@ -160,7 +160,7 @@ func (r *Root) RemoveMarker() error {
 				_ = unix.Unlinkat(dirfd, name, 0) // directories stay
 			}
 		}
-		_ = withDir(dirfd, stagingName, unix.O_NOFOLLOW, func(parts int) error {
+		_ = withDir(dirfd, stagingName, func(parts int) error {
 			nodes, _ := names(parts)
 			for _, node := range nodes {
 				if node != r.node || r.stage.inside == nil { // this node's part may be in use

@@ -5,8 +5,9 @@ import (
 	"io"
 	"os"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 const (
@@ -17,12 +18,7 @@ const (
 // inMarkerDir calls fn with the .gatesync directory of the root.
 func (r *Root) inMarkerDir(op, file string, fn func(dirfd int) error) error {
 	return pathError(op, manifest.MarkerDir+"/"+file, r.root.do(func(root int) error {
-		fd, err := openat(root, manifest.MarkerDir, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
-		if err != nil {
-			return parentError(err)
-		}
-		defer unix.Close(fd)
-		return fn(fd)
+		return withSubdir(root, manifest.MarkerDir, errNoParent, fn)
 	}))
 }
 

@@ -4,8 +4,9 @@ import (
 	"errors"
 	"os"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // Mkdir implements Mover.
@@ -19,7 +20,7 @@ func (r *Root) Mkdir(p manifest.Path, mode uint32) error {
 			return err
 		}
 		r.paused()
-		return r.finishNewDir(dirfd, name, mode&0o7777)
+		return withSubdir(dirfd, name, ErrChanged, func(fd int) error { return r.finishNewDir(fd, dirfd, mode&0o7777) })
 	})
 }
 
@@ -39,7 +40,7 @@ func (r *Root) placeNewDir(dirfd int, name string, mode uint32) error {
 		if err := unix.Mkdirat(stage, staged, 0o700); err != nil {
 			return err
 		}
-		err := withDir(stage, staged, unix.O_NOFOLLOW, func(fd int) error {
+		err := withDir(stage, staged, func(fd int) error {
 			return r.inheritDir(fd, dirfd, parent, mode|parent.Mode&unix.S_ISGID)
 		})
 		if err == nil {
@@ -80,15 +81,7 @@ func (r *Root) inheritDir(fd, dirfd int, parent Stat, mode uint32) error {
 // away. A setgid bit that the parent passes on stays. If another directory has taken its
 // place, that one stays as it is: a new directory is empty and has no bit that was not
 // asked for.
-func (r *Root) finishNewDir(dirfd int, name string, mode uint32) error {
-	fd, err := openat(dirfd, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
-	if errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP) {
-		return ErrChanged
-	}
-	if err != nil {
-		return err
-	}
-	defer unix.Close(fd) //nolint:errcheck // a directory has no unwritten data
+func (r *Root) finishNewDir(fd, dirfd int, mode uint32) error {
 	st, err := fstat(fd)
 	if err != nil {
 		return err

@@ -116,7 +116,7 @@ func (r *Root) RemoveStaged(name string) error {
 func (r *Root) ListStaged() (list []string, err error) {
 	err = r.stage.do(func(dirfd int) error {
 		// The directory is opened again, for a read position of its own.
-		return withDir(dirfd, ".", 0, func(fd int) (err error) { list, err = names(fd); return err })
+		return withDir(dirfd, ".", func(fd int) (err error) { list, err = names(fd); return err })
 	})
 	if r.stage.inside != nil && errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

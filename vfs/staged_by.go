@@ -17,11 +17,11 @@ func (r *Root) beside(op, name string, fn func(parts int) error) error {
 	}
 	if r.stage.inside != nil { // this node's own part may not exist now
 		return r.inMarkerDir(op, stagingName, func(dirfd int) error {
-			return withDir(dirfd, stagingName, unix.O_NOFOLLOW, fn)
+			return withDir(dirfd, stagingName, fn)
 		})
 	}
 	return pathError(op, name, r.stage.do(func(fd int) error {
-		return withDir(fd, "..", 0, fn)
+		return withDir(fd, "..", fn)
 	}))
 }
 
@@ -80,7 +80,7 @@ func (r *Root) partOf(op, node, name string, fn func(part int) error) error {
 		return pathError(op, node, err)
 	}
 	return r.beside(op, name, func(parts int) error {
-		return withDir(parts, node, unix.O_NOFOLLOW, fn)
+		return withDir(parts, node, fn)
 	})
 }
 
