@@ -252,11 +252,6 @@ func PassLong[T any](g *Gate, op string, fn func() (T, error), late func(T)) (T,
 	return pass(g, g.at(), op, g.long, fn, late)
 }
 
-type result[T any] struct {
-	value T
-	err   error
-}
-
 // pass makes a call into one mount. Calls that are stuck in another mount do not matter.
 func pass[T any](g *Gate, mount int, op string, patience time.Duration, fn func() (T, error), late func(T)) (T, error) {
 	var none T
@@ -264,9 +259,9 @@ func pass[T any](g *Gate, mount int, op string, patience time.Duration, fn func(
 		return none, err
 	}
 	p := &gateCall{op: op, begun: time.Now(), mount: mount}
-	done := make(chan result[T], 1)
-	go func() { // it ends with fn; a call that hangs in the kernel cannot be ended
-		var v T
+	var v T
+	done := make(chan error, 1) // v may be read after it
+	go func() {                 // it ends with fn; a call that hangs in the kernel cannot be ended
 		var err error
 		if g.before != nil {
 			err = g.before(op, g.path)
@@ -276,7 +271,7 @@ func pass[T any](g *Gate, mount int, op string, patience time.Duration, fn func(
 		}
 		wanted, owed := g.came(p)
 		if wanted {
-			done <- result[T]{v, err}
+			done <- err
 		} else if late != nil && err == nil {
 			late(v)
 		}
@@ -290,8 +285,8 @@ func pass[T any](g *Gate, mount int, op string, patience time.Duration, fn func(
 	hurried := g.hurried
 	for {
 		select {
-		case r := <-done:
-			return r.value, r.err
+		case err := <-done:
+			return v, err
 		case <-hurried:
 			hurried = nil
 			if soon := time.Now().Add(gateShutdownTimeout); soon.Before(until) {
@@ -305,8 +300,8 @@ func pass[T any](g *Gate, mount int, op string, patience time.Duration, fn func(
 			}
 			err := g.leave(p)
 			if err == nil { // it has ended in this moment
-				r := <-done
-				return r.value, r.err
+				err = <-done
+				return v, err
 			}
 			return none, err
 		}

@@ -192,17 +192,8 @@ func (r *Root) removeUnusedStaging() {
 	if now, err := filepath.EvalSymlinks(r.path); err != nil || now == r.real {
 		return
 	}
-	parent, err := openDir(filepath.Dir(r.real))
-	if err != nil {
-		return
-	}
-	defer parent.close() //nolint:errcheck // a directory has no unwritten data
-	name := filepath.Base(stagingBeside(r.real))
-	if parts, err := parent.child(name, name); err == nil {
-		parts.rmdir(r.node)
-		_ = parts.close()
-	}
-	parent.rmdir(name)
+	_ = withDir(unix.AT_FDCWD, stagingBeside(r.real), func(parts int) error { return unix.Unlinkat(parts, r.node, unix.AT_REMOVEDIR) })
+	_ = unix.Rmdir(stagingBeside(r.real)) // only if it is empty
 }
 
 // Free implements FS.
@@ -218,27 +209,22 @@ func (r *Root) Lstat(p manifest.Path) (st Stat, err error) {
 		st, err = r.root.stat()
 		return st.on(r.host), pathError("lstat", "", err)
 	}
-	err = r.in("lstat", p, func(dirfd int, name string) (err error) {
-		st, err = lstatWithMask(dirfd, name)
-		return err
-	})
+	st, err = readAt(r, "lstat", p, lstatWithMask)
 	return st.on(r.host), err
 }
 
 // Readlink implements Looker.
 func (r *Root) Readlink(p manifest.Path) (target string, err error) {
-	err = r.in("readlink", p, func(dirfd int, name string) (err error) {
-		target, err = readlinkat(dirfd, name)
-		return err
-	})
-	return target, err
+	return readAt(r, "readlink", p, readlinkat)
 }
 
 // Open implements Looker.
 func (r *Root) Open(p manifest.Path) (f File, err error) {
-	err = r.in("open", p, func(dirfd int, name string) (err error) {
-		f, err = r.openFile(dirfd, name)
-		return err
-	})
-	return f, err
+	return readAt(r, "open", p, r.openFile)
+}
+
+// readAt is Root.in for a function with a result.
+func readAt[T any](r *Root, op string, p manifest.Path, read func(dirfd int, name string) (T, error)) (v T, err error) {
+	err = r.in(op, p, func(dirfd int, name string) (err error) { v, err = read(dirfd, name); return err })
+	return v, err
 }
