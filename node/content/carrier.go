@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -67,9 +68,10 @@ func (c *Carrier) PutAndSend(r io.Reader, size int64) (manifest.BlobRef, error) 
 }
 
 // others returns the other living members of Raft. An observer cannot be dialed, and asks for its content.
-func (c *Carrier) others() (ids []cluster.NodeID) {
+// The members with an id in also are included in any case.
+func (c *Carrier) others(also ...string) (ids []cluster.NodeID) {
 	for _, m := range c.Members.Members() {
-		if m.ID != c.Self && m.Role != cluster.Follower && c.Alive(m.ID) {
+		if m.ID != c.Self && (slices.Contains(also, string(m.ID)) || m.Role != cluster.Follower && c.Alive(m.ID)) {
 			ids = append(ids, m.ID)
 		}
 	}

@@ -68,12 +68,5 @@ func (c *Carrier) fetchFrom(ctx context.Context, blobs []manifest.BlobRef, bases
 // the parent, and the living members of Raft.
 func (c *Carrier) beyond() []cluster.NodeID {
 	_, path, _ := c.Upstream()
-	var from []cluster.NodeID
-	for _, m := range c.Members.Members() {
-		above := slices.Contains(path, string(m.ID))
-		if m.ID != c.Self && (above || m.Role != cluster.Follower && c.Alive(m.ID)) {
-			from = append(from, m.ID)
-		}
-	}
-	return from
+	return c.others(path...)
 }
