@@ -28,6 +28,7 @@ type contentRequest struct {
 	want      int
 	base      manifest.Digest // zero: none
 	signature []byte
+	parsed    delta.Signature // set by sendOne
 }
 
 // sendContent sends what the target requests, until its report comes.
@@ -154,6 +155,11 @@ func (s *contentSender) sendOne(n contentRequest) error {
 		return s.void(n, "cannot be read: "+err.Error())
 	}
 	defer r.Close()
+	if len(n.signature) > 0 {
+		if n.parsed, err = delta.ParseSignature(n.signature); err != nil {
+			return fmt.Errorf("%w: %w", ErrProtocol, err)
+		}
+	}
 	if ref.Size > delta.SmallLimit {
 		return s.stream(n, r, ref)
 	}
@@ -188,11 +194,8 @@ func (s *contentSender) small(n contentRequest, content []byte) (how uint32, dat
 			data, err = s.x.codec.Against(old, content)
 		}
 	} else if len(n.signature) > 0 {
-		var sig delta.Signature
-		if sig, err = delta.ParseSignature(n.signature); err == nil {
-			how = howDelta
-			data, err = s.x.codec.Encode(sig, content)
-		}
+		how = howDelta
+		data, err = s.x.codec.Encode(n.parsed, content)
 	}
 	if err != nil {
 		return 0, nil, err
@@ -237,12 +240,8 @@ func (s *contentSender) flushGroup() error {
 }
 
 func (s *contentSender) addDelta(n contentRequest, content []byte) error {
-	sig, err := delta.ParseSignature(n.signature)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrProtocol, err)
-	}
 	s.edited = append(s.edited, uint64(n.want))
-	if err := s.x.codec.Add(&s.deltas, sig, content); err != nil || s.deltas.Len() < groupFile {
+	if err := s.x.codec.Add(&s.deltas, n.parsed, content); err != nil || s.deltas.Len() < groupFile {
 		return err
 	}
 	return s.flushDeltas()
@@ -270,12 +269,8 @@ func (s *contentSender) stream(n contentRequest, r io.Reader, ref manifest.BlobR
 	if err := s.flushGroup(); err != nil {
 		return err
 	}
-	how, sig := uint32(howPacked), delta.Signature{}
+	how := uint32(howPacked)
 	if len(n.signature) > 0 {
-		var err error
-		if sig, err = delta.ParseSignature(n.signature); err != nil {
-			return fmt.Errorf("%w: %w", ErrProtocol, err)
-		}
 		how = howDelta
 	}
 	sure, vouched := r.(changeDetector)
@@ -300,7 +295,7 @@ func (s *contentSender) stream(n contentRequest, r io.Reader, ref manifest.BlobR
 	var err error
 	switch how {
 	case howDelta:
-		err = s.x.codec.EncodeTo(out, sig, in, ref.Size)
+		err = s.x.codec.EncodeTo(out, n.parsed, in, ref.Size)
 	case howOver:
 		err = s.x.codec.PackTo(out, blocks.Delta(sure, ref.Size, copies))
 		in.n = ref.Size
