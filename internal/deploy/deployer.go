@@ -283,9 +283,7 @@ func aborted(r Record) error { return fmt.Errorf("%w: %s was aborted: %s", ErrNo
 
 // none returns ErrNone with what is known about the last deployment.
 func (d *Deployer) none(id string) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	switch last := d.last; {
+	switch last := d.lastEnding(); {
 	case id != "" && id != last.ID:
 		return fmt.Errorf("%w with the id %q: it may have timed out", ErrNone, id)
 	case last.ID == "":

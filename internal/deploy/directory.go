@@ -63,12 +63,12 @@ func removesAll(edits []Edit, base *manifest.Manifest) bool {
 	for _, e := range edits {
 		gone[e.Path] = !e.Disk.IsLeaf() && e.Problem == ""
 	}
-	had, left := false, false
-	base.All(func(p manifest.Path, n manifest.Node) bool {
-		had, left = had || n.Entry.IsLeaf(), n.Entry.IsLeaf() && !gone[p]
-		return !left
-	})
-	return had && !left
+	for p, n := range base.All {
+		if n.Entry.IsLeaf() && !gone[p] {
+			return false
+		}
+	}
+	return base.Leaves() > 0
 }
 
 // watchEmpty records when the programs of a deployment empty the directory. It aborts the deployment if

@@ -76,7 +76,7 @@ type bringer struct {
 	toGate    *vfs.Gate
 	from, to  *os.Root
 	ignores   func(p manifest.Path, isDir bool) bool
-	save      func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error // as a copy
+	m         *Mover
 	committed func(manifest.Path) bool
 	treeLink  func(manifest.Path) bool // reports whether a link into another tree is committed there
 	res       *Result
@@ -89,13 +89,10 @@ type bringer struct {
 func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *vfs.Gate, policy bringPolicy, res *Result) time.Time {
 	begun := time.Now()
 	tree := m.owner.Current().Syncer.Worktree()
-	b := &bringer{bringPolicy: policy, source: source, toGate: gate, ignores: tree.Ignores, res: res}
+	b := &bringer{m: m, bringPolicy: policy, source: source, toGate: gate, ignores: tree.Ignores, res: res}
 	view, known := m.owner.Current().Release.View(m.cfg.Tree.Name)
 	b.committed = func(p manifest.Path) bool { return !known || !view.Manifest.Entry(p).Absent() }
 	b.treeLink = func(p manifest.Path) bool { return known && view.Manifest.Entry(p).IsTreeLink() }
-	b.save = func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error {
-		return m.saveFile(gate, root, p, e, repair.SavedOlderAtMove, res)
-	}
 	if owner := m.cfg.RootOptions.Owner; owner.UID != nil || owner.GID != nil {
 		b.owners = false
 	}
@@ -302,7 +299,7 @@ func (b *bringer) saveIfEdited(gate *vfs.Gate, root *os.Root, p manifest.Path, e
 	if b.parted.IsZero() || !e.Mode().IsRegular() || changedAt(e.FileInfo).Before(b.parted) {
 		return nil
 	}
-	return b.save(gate, root, p, e)
+	return b.m.saveFile(gate, root, p, e, repair.SavedOlderAtMove, b.res)
 }
 
 // copy puts an entry into the destination in one step.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
@@ -18,7 +19,6 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -71,12 +71,10 @@ func (m *Mover) saveFailed(ctx context.Context) {
 	if m.LeftFailed().IsZero() {
 		return
 	}
-	_, release, err := m.owner.Admit(ctx, operation.Copy)
-	for err != nil { // the deployment that the failover has aborted has to end first
-		if wait.For(ctx, minSweepInterval) != nil {
-			return
-		}
-		_, release, err = m.owner.Admit(ctx, operation.Copy)
+	var release func()
+	admit := func() (err error) { _, release, err = m.owner.Admit(ctx, operation.Copy); return err }
+	if await.Success(ctx, minSweepInterval, admit) != nil { // the deployment that the failover has aborted has to end first
+		return
 	}
 	defer release()
 	for dir, p := range m.journal.get().Places {
