@@ -54,8 +54,9 @@ func GateOf(f FS) *Gate {
 
 type gatedFS struct {
 	FS
-	gate  *Gate
-	mount int // the mount on which it was opened; calls that hang in others do not matter
+	noLabels // a root behind a gate is not local, so it has no label
+	gate     *Gate
+	mount    int // the mount on which it was opened; calls that hang in others do not matter
 }
 
 var _ FS = (*gatedFS)(nil)
@@ -251,11 +252,6 @@ func (f *gatedFS) MarkerIdentity() (DirIdentity, error) {
 func (f *gatedFS) Identity() (RootIdentity, error) {
 	return ask(f, "stat", "", LabelerOf(f.FS).Identity, nil)
 }
-
-// A root behind a gate is not local, so it has no label.
-func (f *gatedFS) ReadLabel() (Label, error) { return noLabels{}.ReadLabel() }
-func (f *gatedFS) WriteLabel(l Label) error  { return noLabels{}.WriteLabel(l) }
-func (f *gatedFS) RemoveMarker() error       { return noLabels{}.RemoveMarker() }
 
 func (f *gatedFS) WriteMarker(content []byte) error {
 	return f.long("write marker", "", func() error { return f.FS.WriteMarker(content) })
