@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
@@ -70,8 +70,7 @@ type Guard struct {
 	logger *slog.Logger
 	watch
 
-	mu     sync.Mutex
-	status Status
+	status atomic.Pointer[Status]
 }
 
 // New returns the Guard of a tree.
@@ -94,9 +93,7 @@ type watch struct {
 
 // Status returns the result of the last step. It is safe for concurrent use.
 func (g *Guard) Status() Status {
-	g.mu.Lock()
-	s := g.status
-	g.mu.Unlock()
+	s := *cmp.Or(g.status.Load(), &Status{})
 	t, mover := g.owner.Settings(), g.owner.Mover()
 	if s.Dir != t.Standby {
 		s = Status{Dir: t.Standby}
@@ -235,7 +232,5 @@ func (g *Guard) publish(in Input, tree TreeFacts) {
 	for _, trouble := range g.trouble {
 		s.Trouble = cmp.Or(trouble, s.Trouble)
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.status = s
+	g.status.Store(&s)
 }

@@ -1,12 +1,12 @@
 package content
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,8 +40,7 @@ type Repair struct {
 
 	mended atomic.Uint64 // blobs that were brought back
 
-	mu      sync.Mutex
-	missing []LostBlob
+	missing atomic.Pointer[[]LostBlob]
 }
 
 func (m *Repair) Run(ctx context.Context) error {
@@ -152,23 +151,19 @@ func (m *Repair) fromTrees(ctx context.Context, wanted map[manifest.Digest]*blob
 
 // reportLost saves the lost blobs for the status, and logs those that are newly lost.
 func (m *Repair) reportLost(lost []LostBlob) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	for _, l := range lost {
-		if !slices.ContainsFunc(m.missing, func(was LostBlob) bool { return was.Digest == l.Digest }) {
+		if !slices.ContainsFunc(m.Lost(), func(was LostBlob) bool { return was.Digest == l.Digest }) {
 			m.Logger.Error("content is lost on this node, and no member that can be reached has it", "blob", l.Digest, "stands_for", l.Where)
 		}
 	}
-	m.missing = lost
+	m.missing.Store(&lost)
 }
 
 // BroughtBack returns how many blobs were repaired since the start.
 func (m *Repair) BroughtBack() uint64 { return m.mended.Load() }
 
 func (m *Repair) Lost() []LostBlob {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.missing
+	return *cmp.Or(m.missing.Load(), new([]LostBlob))
 }
 
 // blobUsers is a blob with the paths that need it.

@@ -2,7 +2,7 @@ package peers
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -26,16 +26,16 @@ type Silences struct {
 	peers  *Heartbeats
 	others func() []cluster.Member
 
-	mu    sync.Mutex
-	heard map[cluster.NodeID]time.Time
+	heard atomic.Pointer[map[cluster.NodeID]time.Time]
 }
 
 // NewSilences begins with what seen.json had at the start. others lists all members but this node.
 func NewSilences(p *Heartbeats, others func() []cluster.Member, seen *Seen) *Silences {
-	s := &Silences{peers: p, others: others, heard: map[cluster.NodeID]time.Time{}}
+	s, heard := &Silences{peers: p, others: others}, map[cluster.NodeID]time.Time{}
 	for id, m := range seen.Last.Members {
-		s.heard[id] = latest(m.Heard, m.HeardByAny)
+		heard[id] = latest(m.Heard, m.HeardByAny)
 	}
+	s.heard.Store(&heard)
 	return s
 }
 
@@ -64,16 +64,12 @@ func (s *Silences) update() {
 			}
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.heard = next
+	s.heard.Store(&next)
 }
 
 // LastHeard returns when any member last heard a member. It returns zero if none remembers that.
 func (s *Silences) LastHeard(id cluster.NodeID) time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.heard[id]
+	return (*s.heard.Load())[id]
 }
 
 // Silence returns for how long no member has heard a member. A member that was never heard is
@@ -92,9 +88,7 @@ func (s *Silences) Report() map[string]uint64 {
 		return nil
 	}
 	now, out := s.peers.cfg.Now(), map[string]uint64{}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for id, at := range s.heard {
+	for id, at := range *s.heard.Load() {
 		if silence := now.Sub(at); !at.IsZero() && silence > aliveTimeout && len(out) < maxSilences {
 			out[string(id)] = uint64(silence.Milliseconds())
 		}
