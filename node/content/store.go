@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"path/filepath"
 	"sync"
 	"time"
@@ -142,10 +143,7 @@ func (b *Store) Has(d manifest.Digest) bool {
 
 // recent reports whether content was touched since the collection before the last.
 func (b *Store) recent(d manifest.Digest) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	_, ok := b.lastTouch(d)
-	return ok
+	return b.usedWithin(d, math.MaxInt64)
 }
 
 // age starts the time until the next cleanup, and forgets blobs that are not recent any
