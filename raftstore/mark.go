@@ -79,12 +79,8 @@ func (s *Store) Lacks(m Mark) bool {
 	if _, hash := s.hashAt(m.Index); hash != 0 && m.Hash != 0 {
 		return hash != m.Hash
 	}
-	if m.Revision == 0 {
-		return false
-	}
 	complete := s.CaughtUp() && s.fsm.applied.Load() >= s.raft.LastIndex()
-	files, known := s.machine.FilesDigestAt(m.Revision)
-	return known && files[0] != m.Files || complete && s.machine.Revision() < m.Revision
+	return (complete || s.machine.Revision() >= m.Revision) && s.LacksFiles(m)
 }
 
 // Rebuilding reports whether the log was replaced or went back, and has not caught up since.

@@ -57,12 +57,8 @@ func Replay(dir string, upTo, mark uint64, tail func(Tailing)) (r Replayed, err 
 	if !Exists(dir) {
 		return r, fmt.Errorf("%s: %w", dir, ErrNoLog)
 	}
-	disk, err := openReadOnly(dir)
-	if err != nil {
-		return r, err
-	}
-	defer func() { err = errors.Join(err, disk.Close()) }()
-	return replayDisk(dir, disk, upTo, mark, tail)
+	err = readLog(dir, func(d *disk) (err error) { r, err = replayDisk(dir, d, upTo, mark, tail); return err })
+	return r, err
 }
 
 // Replay applies all entries of the open log to a new machine, like the function of that name. It can fail
