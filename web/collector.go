@@ -1,6 +1,10 @@
 package web
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 // collector evaluates the table of metrics on the current State at each scrape.
 type collector struct{ source Source }
@@ -18,9 +22,12 @@ func (m metric) desc() *prometheus.Desc { return prometheus.NewDesc(m.name, m.he
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	s := c.source.State()
 	for _, m := range metrics() {
-		desc := m.desc()
+		desc, kind := m.desc(), prometheus.GaugeValue
+		if strings.HasSuffix(m.name, "_total") {
+			kind = prometheus.CounterValue
+		}
 		m.values(s, func(value float64, labels ...string) {
-			ch <- prometheus.MustNewConstMetric(desc, m.kind, value, labels...)
+			ch <- prometheus.MustNewConstMetric(desc, kind, value, labels...)
 		})
 	}
 }
