@@ -13,8 +13,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -95,41 +93,4 @@ func reason(err error) string {
 		return "no answer in time"
 	}
 	return cluster.PlainText(status.Convert(err).Message(), maxReason)
-}
-
-// Conflict is an edit that a node has saved, with the entry that the cluster has in its place.
-type Conflict struct {
-	*pb.Conflict
-	Node    string
-	Saved   manifest.Entry
-	Current manifest.Node // zero if the cluster has no such path
-}
-
-// Conflict asks a node for one of its conflicts.
-func (b Browser) Conflict(ctx context.Context, node, id string) (Conflict, error) {
-	if !slices.ContainsFunc(b.Members(), func(m Member) bool { return m.Name == node }) {
-		return Conflict{}, unknownNode(node)
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	all, err := b.Conflicts(ctx, node)
-	if err != nil {
-		return Conflict{}, errors.New(text.Name(node) + " cannot be asked: " + reason(err))
-	}
-	i := slices.IndexFunc(all, func(c *pb.Conflict) bool { return c.GetId() == id })
-	if i < 0 {
-		return Conflict{}, notFound("%s has no saved copy %q. It may have been resolved.", text.Name(node), text.Name(id))
-	}
-	c := Conflict{Conflict: all[i], Node: node}
-	if v, ok := b.View(c.GetTree()); ok {
-		c.Current, _ = v.Manifest.Get(manifest.Path(c.GetPath()))
-	}
-	c.Saved, err = proto.ToEntry(c.GetLost())
-	return c, err
-}
-
-// ConflictDiff returns how the saved edit of a conflict differs from the cluster's entry.
-func (b Browser) ConflictDiff(ctx context.Context, c Conflict) Diff {
-	read := func(ctx context.Context) ([]byte, error) { return b.ConflictContent(ctx, c.Node, c.GetId()) }
-	return b.compare(ctx, manifest.Path(c.GetPath()), c.Current.Entry, c.Saved, read)
 }

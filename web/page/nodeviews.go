@@ -171,40 +171,29 @@ func (v *visit) conflicts(ctx context.Context) (string, any, error) {
 	return "Saved copies", listsOf(v, s), err
 }
 
-type conflictView struct {
+// editView shows a saved copy or a held change.
+type editView struct {
 	*visit
-	Conflict browse.Conflict
-	Diff     *browse.Diff // only for an operator
+	browse.Edit
+	Diff *browse.Diff // only for an operator
+}
+
+func (v *visit) edit(ctx context.Context, title string, e browse.Edit, err error) (string, any, error) {
+	d := editView{visit: v, Edit: e}
+	if err == nil && v.Operator {
+		d.Diff = new(v.browser.EditDiff(ctx, e))
+	}
+	return title, d, err
 }
 
 func (v *visit) conflict(ctx context.Context) (string, any, error) {
 	c, err := v.browser.Conflict(ctx, v.query.Get("node"), v.query.Get("id"))
-	if err != nil {
-		return "", nil, err
-	}
-	d := conflictView{visit: v, Conflict: c}
-	if v.Operator {
-		d.Diff = new(v.browser.ConflictDiff(ctx, c))
-	}
-	return "Saved copy", d, nil
-}
-
-type heldEditView struct {
-	*visit
-	Edit browse.HeldEdit
-	Diff *browse.Diff // only for an operator
+	return v.edit(ctx, "Saved copy", c, err)
 }
 
 func (v *visit) heldEdit(ctx context.Context) (string, any, error) {
 	h, err := v.browser.HeldEdit(ctx, v.query.Get("node"), v.query.Get("tree"), v.query.Get("path"))
-	if err != nil {
-		return "", nil, err
-	}
-	d := heldEditView{visit: v, Edit: h}
-	if v.Operator {
-		d.Diff = new(v.browser.HeldDiff(ctx, h))
-	}
-	return "Held change", d, nil
+	return v.edit(ctx, "Held change", h, err)
 }
 
 // decision has the actions that apply to all held paths of a tree.
