@@ -1,6 +1,6 @@
 package doctor
 
-import "strings"
+import "github.com/gatesync/gatesync/config"
 
 // Nest adds to each tree which other trees contain it or lie in it, and whether the
 // data directory does. It compares paths without symlinks. The settings already
@@ -11,18 +11,13 @@ func Nest(trees []Tree, dataDir string) {
 		if t.Real == "" {
 			continue
 		}
-		if nested(t.Real, dataDir) {
+		if config.Nested(t.Real, dataDir) {
 			t.Within = append(t.Within, "the data directory "+dataDir)
 		}
 		for j, o := range trees {
-			if j != i && o.Real != "" && nested(t.Real, o.Real) {
+			if j != i && o.Real != "" && config.Nested(t.Real, o.Real) {
 				t.Within = append(t.Within, "tree "+o.Name+" ("+o.Real+")")
 			}
 		}
 	}
-}
-
-func nested(a, b string) bool {
-	a, b = strings.TrimSuffix(a, "/")+"/", strings.TrimSuffix(b, "/")+"/"
-	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }

@@ -1,12 +1,10 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"time"
 
@@ -26,17 +24,12 @@ const secretFormatInterval = 5 * time.Second
 
 // readCredential returns the token or the secret in a file.
 func readCredential(path string) (string, error) {
-	b, err := smallfile.Read(path, smallfile.Token)
-	if err != nil {
-		return "", err
-	}
-	return decodeCredential(bytes.NewReader(b))
+	return decodeCredential(smallfile.Read(path, smallfile.Token))
 }
 
 // decodeCredential reads a token or a secret as editors and shells save it, so that it means
 // the same as in a variable.
-func decodeCredential(r io.Reader) (string, error) {
-	b, err := smallfile.ReadAll(r, "the input", smallfile.Token)
+func decodeCredential(b []byte, err error) (string, error) {
 	if err != nil {
 		return "", err
 	}

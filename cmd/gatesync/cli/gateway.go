@@ -222,13 +222,8 @@ type jsonMade struct {
 
 // jsonGateway is what --gateway has found, in JSON.
 type jsonGateway struct {
-	Kind     string            `json:"kind"`
-	Version  string            `json:"version,omitempty"`
-	Dir      string            `json:"dir"`
-	Role     string            `json:"gateway_role,omitempty"`
-	Trees    []jsonGatewayTree `json:"trees"`
-	Notes    []string          `json:"notes,omitempty"`
-	Warnings []string          `json:"warnings,omitempty"`
+	setup.Plan
+	Trees []jsonGatewayTree `json:"trees"`
 }
 
 type jsonGatewayTree struct {
@@ -251,7 +246,7 @@ type jsonGatewayTree struct {
 
 func (f *gatewayFlags) jsonGateways() (gateways []jsonGateway) {
 	for _, p := range f.plans {
-		g := jsonGateway{Kind: p.Kind, Version: p.Version, Dir: p.Dir, Role: p.Role, Notes: p.Notes, Warnings: p.Warnings}
+		g := jsonGateway{Plan: p}
 		for _, t := range p.Trees {
 			j := jsonGatewayTree{Name: t.Name, Path: t.Path, Preset: t.Preset, Ignore: t.Ignore, Owner: t.Owner}
 			j.Hooks.Check, j.Hooks.Apply, j.Hooks.Health = t.Hooks.Check, t.Hooks.Apply, t.Hooks.Health

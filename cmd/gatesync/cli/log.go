@@ -244,6 +244,7 @@ type jsonChange struct {
 	Skipped string       `json:"not_compared,omitempty"` // why
 	Members []jsonMember `json:"members,omitempty"`      // of archives
 	Lost    bool         `json:"content_lost,omitempty"` // the content is not kept any more
+	Diff    string       `json:"diff,omitempty"`         // changesEncoder writes it in pieces instead
 }
 
 func newJSONCommit(c manifest.Commit, names map[string]string) jsonCommit {

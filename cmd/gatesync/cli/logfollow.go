@@ -90,24 +90,18 @@ func (s *logStream) follow(ctx context.Context, c client.Client) error {
 
 // printLine prints a revision as one line of JSON.
 func (s *logStream) printLine(ctx context.Context, c client.Client, e client.LogEntry, names map[string]string) error {
-	type change struct {
-		jsonChange
-		Diff string `json:"diff,omitempty"`
-	}
-	line := struct {
-		jsonCommit
-		Changes []change `json:"changes"`
-	}{newJSONLogEntry(e, names), []change{}}
+	line := newJSONLogEntry(e, names)
 	if s.patch {
+		line.Changes = []jsonChange{}
 		err := c.Compare(ctx, e.Changes, func(d client.Difference) error {
-			line.Changes = append(line.Changes, change{newJSONDifference(d), d.Text})
+			change := newJSONDifference(d)
+			change.Diff = d.Text
+			line.Changes = append(line.Changes, change)
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-	} else {
-		line.Changes = listOf(line.jsonCommit.Changes, func(ch jsonChange) change { return change{jsonChange: ch} })
 	}
 	return s.app.printLine(line)
 }

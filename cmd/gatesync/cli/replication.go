@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -9,11 +10,14 @@ import (
 
 // hooksText returns the hook results that end the line of a node.
 func hooksText(runs []client.HookRun) string {
-	if failed := client.FailedHooks(runs); len(failed) > 0 {
-		return ", but " + strings.Join(failed, ", and ")
+	var names, failed []string
+	for _, r := range runs {
+		names = append(names, r.Hook)
+		if !r.OK {
+			failed = append(failed, r.Hook+" has failed: "+r.Why+optional(": %s", strings.ReplaceAll(r.Output, "\n", "; ")))
+		}
 	}
-	names := listOf(runs, func(r client.HookRun) string { return r.Hook })
-	return optional(", and %s succeeded", strings.Join(names, " and "))
+	return cmp.Or(optional(", but %s", strings.Join(failed, ", and ")), optional(", and %s succeeded", strings.Join(names, " and ")))
 }
 
 var stateTexts = map[string]string{

@@ -106,7 +106,7 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func
 	settings := func() (config.Config, []config.Setting, error) { return config.Explain(a.dataDir, src) }
 	return node.Serve(cmd.Context(), cfg, node.Options{
 		Version: a.Version, Log: logger, Reload: a.daemon.reload, Settings: settings, LogLevel: level, Credential: credential,
-		Supervise: a.withSetup(a.supervisor(cfg), logger), Launcher: a.Launcher, Host: a.host,
+		Supervise: a.supervisor(cfg, logger), Launcher: a.Launcher, Host: a.host,
 	})
 }
 
@@ -137,11 +137,10 @@ func (a *app) asDaemon(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-type superviseFunc = func(ctx context.Context, stuck func() []string) error
-
 // supervisor returns node.Options.Supervise, which is nil without systemd.
-func (a *app) supervisor(cfg config.Config) superviseFunc {
-	if a.daemon.notifier == nil {
+// After the set-up of a gateway, it also tries the trees.
+func (a *app) supervisor(cfg config.Config, logger *slog.Logger) func(ctx context.Context, stuck func() []string) error {
+	if a.daemon.notifier == nil && !a.daemon.trial {
 		return nil
 	}
 	var dirs []string
@@ -157,6 +156,13 @@ func (a *app) supervisor(cfg config.Config) superviseFunc {
 		}
 	}
 	return func(ctx context.Context, stuck func() []string) error {
+		if a.daemon.notifier == nil {
+			a.logTrial(ctx, logger)
+			return nil
+		}
+		if a.daemon.trial {
+			defer periodic.InBackground(ctx, func(ctx context.Context) { a.logTrial(ctx, logger) })()
+		}
 		a.daemon.notifier.Ready(stuck)
 		return systemd.WatchAccess(ctx, dirs)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -99,7 +100,7 @@ func (a *app) nextSecret(file string) (transport.Secret, error) {
 	case "":
 		return transport.Secret{}, errors.New("--secret-file is missing: " + newSecretAdvice)
 	case "-":
-		text, err := decodeCredential(a.Stdin)
+		text, err := decodeCredential(smallfile.ReadAll(a.Stdin, "the input", smallfile.Token))
 		if err != nil {
 			return transport.Secret{}, err
 		}

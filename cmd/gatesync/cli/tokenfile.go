@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -102,15 +101,7 @@ func (f *tokenFile) write(token string, old fs.FileInfo) error {
 	if old == nil {
 		return atomicfile.Replace(f.path, []byte(token+"\n"), 0o600, nil)
 	}
-	path, err := filepath.EvalSymlinks(f.path)
-	if err != nil {
-		return err
-	}
-	var owner *atomicfile.Owner
-	if st, ok := old.Sys().(*syscall.Stat_t); ok && os.Geteuid() == 0 {
-		owner = &atomicfile.Owner{UID: int(st.Uid), GID: int(st.Gid)}
-	}
-	return atomicfile.Replace(path, []byte(token+"\n"), old.Mode().Perm(), owner)
+	return atomicfile.Rewrite(f.path, []byte(token+"\n"))
 }
 
 // revokeUnused revokes a token that no file has. A failure does no harm, because only this

@@ -14,7 +14,6 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -37,22 +36,6 @@ func (a *app) tryDaemon(ctx context.Context) error {
 		}
 		return err
 	})
-}
-
-// withSetup adds the trial of a new set-up to supervise, which may be nil.
-func (a *app) withSetup(supervise superviseFunc, logger *slog.Logger) superviseFunc {
-	if !a.daemon.trial {
-		return supervise
-	}
-	finish := func(ctx context.Context) { a.logTrial(ctx, logger) }
-	return func(ctx context.Context, stuck func() []string) error {
-		if supervise == nil {
-			finish(ctx)
-			return nil
-		}
-		defer periodic.InBackground(ctx, finish)()
-		return supervise(ctx, stuck)
-	}
 }
 
 // logTrial is tryDaemon for the daemon of this process, which keeps running after a failure as the service does.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 // TempPattern follows the name of a file in the name of its temporary copy.
@@ -63,4 +64,22 @@ func Create(path string, fill func(temp string) error) error {
 		return err
 	}
 	return Rename(temp, path)
+}
+
+// Rewrite replaces the content of an existing file. Links to the file and its mode stay. Root also
+// keeps the owner, because the file's reader may be another user.
+func Rewrite(path string, content []byte) error {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	var owner *Owner
+	if st, ok := info.Sys().(*syscall.Stat_t); ok && os.Geteuid() == 0 {
+		owner = &Owner{UID: int(st.Uid), GID: int(st.Gid)}
+	}
+	return Replace(path, content, info.Mode().Perm(), owner)
 }

@@ -34,17 +34,3 @@ func HookRuns(res *pb.WaitResponse) (runs []TreeHookRun) {
 	}
 	return runs
 }
-
-// FailedHooks says which hooks have failed, and why.
-func FailedHooks(runs []HookRun) (texts []string) {
-	for _, r := range runs {
-		if !r.OK {
-			why := r.Why
-			if r.Output != "" {
-				why += ": " + strings.ReplaceAll(r.Output, "\n", "; ")
-			}
-			texts = append(texts, r.Hook+" has failed: "+why)
-		}
-	}
-	return texts
-}

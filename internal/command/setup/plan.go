@@ -45,14 +45,14 @@ type Options struct {
 
 // Plan has the settings for one gateway.
 type Plan struct {
-	Kind     string
-	Version  string // empty if it is unknown
-	Dir      string // where it is installed
-	Trees    []config.Tree
-	Optional []config.Tree // replicated only on request, or if the cluster has them
-	Role     string        // the setting gateway_role, if it is not the default
-	Notes    []string      // explain a choice
-	Warnings []string      // name something that the operator should change
+	Kind     string        `json:"kind"`
+	Version  string        `json:"version,omitempty"` // empty if it is unknown
+	Dir      string        `json:"dir"`               // where it is installed
+	Trees    []config.Tree `json:"-"`
+	Optional []config.Tree `json:"-"`                      // replicated only on request, or if the cluster has them
+	Role     string        `json:"gateway_role,omitempty"` // the setting gateway_role, if it is not the default
+	Notes    []string      `json:"notes,omitempty"`        // explain a choice
+	Warnings []string      `json:"warnings,omitempty"`     // name something that the operator should change
 
 	certificates []string      // the files that the configuration names
 	connected    []config.Tree // other trees that reload this gateway
