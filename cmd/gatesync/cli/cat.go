@@ -24,11 +24,9 @@ committed version. --json prints it in the field "content_base64".
   gatesync cat '1 hour ago:conf/routes.xml' > before.xml`,
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "the tree (needed if there are several)")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = runOn(a.readCurrentNode, func(ctx context.Context, c pb.LocalClient, args []string) error {
 		at, path := history.SplitPath(args[0], time.Now())
-		return a.readCurrentNode(cmd.Context(), func(ctx context.Context, c pb.LocalClient) error {
-			return a.printContent(func(w io.Writer) error { return a.client(c).Cat(ctx, tree, at, path, w) })
-		})
-	}
+		return a.printContent(func(w io.Writer) error { return a.client(c).Cat(ctx, tree, at, path, w) })
+	})
 	return a.jsonFlag(cmd)
 }

@@ -84,10 +84,7 @@ func (a *app) printPendingSettings(s status.Settings) {
 // settings asks the daemon. Without one, or if it is of an older version, the settings file
 // and the variables of this command count.
 func (a *app) settings(ctx context.Context, reload bool) (s status.Settings, err error) {
-	err = a.withLocal(ctx, func(c pb.LocalClient) error {
-		s, err = client.Decode[status.Settings](c.Settings(ctx, &pb.SettingsRequest{Reload: reload}))
-		return err
-	})
+	s, err = client.Decode[status.Settings](a.ask().Settings(ctx, &pb.SettingsRequest{Reload: reload}))
 	old := grpcstatus.Code(err) == codes.Unimplemented
 	if old && reload {
 		return s, fmt.Errorf("the daemon has an older version, which cannot reload its settings: restart it (`%s`)", restartDaemon)

@@ -33,17 +33,11 @@ For machines that never return, the setting "leave_on_stop" does the same on SIG
 		if timeout <= 0 {
 			return usage(cmd, errors.New("--timeout must be more than 0"))
 		}
-		var res *pb.LeaveResponse
-		err := a.withLocal(cmd.Context(), func(c pb.LocalClient) (err error) {
-			res, err = c.Leave(cmd.Context(), &pb.LeaveRequest{Force: force, TimeoutNs: int64(timeout)})
-			if err == nil {
-				_, _ = c.Drain(cmd.Context(), &pb.DrainRequest{}) // otherwise the daemon stops by itself a moment later
-			}
-			return err
-		})
+		res, err := a.ask().Leave(cmd.Context(), &pb.LeaveRequest{Force: force, TimeoutNs: int64(timeout)})
 		if err != nil {
 			return err
 		}
+		_, _ = a.ask().Drain(cmd.Context(), &pb.DrainRequest{}) // otherwise the daemon stops by itself a moment later
 		if n := res.GetConflicts(); n > 0 {
 			fmt.Fprintf(a.Stderr, "only this node has %s: keep its data directory if you need them\n", text.SavedCopies(int(n)))
 		}

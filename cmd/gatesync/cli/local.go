@@ -38,6 +38,20 @@ func (a *app) withDaemon(ctx context.Context, fn func(grpc.ClientConnInterface) 
 	return fn(remote.ClaimSudo(conn, a.person()))
 }
 
+// daemonCalls connects to the running daemon for each call, and returns the errors of withDaemon.
+type daemonCalls struct{ app *app }
+
+func (d daemonCalls) Invoke(ctx context.Context, method string, req, res any, opts ...grpc.CallOption) error {
+	return d.app.withDaemon(ctx, func(conn grpc.ClientConnInterface) error { return conn.Invoke(ctx, method, req, res, opts...) })
+}
+
+func (daemonCalls) NewStream(_ context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+	return nil, fmt.Errorf("%s needs a lasting connection: %w", method, errors.ErrUnsupported)
+}
+
+// ask returns a client for single calls to the running daemon. Streams and long series of calls use withLocal.
+func (a *app) ask() pb.LocalClient { return pb.NewLocalClient(daemonCalls{a}) }
+
 // readOwnNode is readNode for a command that needs no other member.
 func (a *app) readOwnNode(ctx context.Context, fn nodeFunc) error {
 	return a.readNode(ctx, node.ClusterUnneeded, fn)
@@ -83,12 +97,8 @@ func runOn(reach func(context.Context, nodeFunc) error, run commandFunc) func(*c
 }
 
 // daemonStatus returns the status of the running daemon.
-func (a *app) daemonStatus(ctx context.Context) (s status.Status, err error) {
-	err = a.withLocal(ctx, func(c pb.LocalClient) error {
-		s, err = client.Status(ctx, c)
-		return err
-	})
-	return s, err
+func (a *app) daemonStatus(ctx context.Context) (status.Status, error) {
+	return client.Status(ctx, a.ask())
 }
 
 // notRunning reports whether err says that no daemon runs.

@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
@@ -25,14 +23,14 @@ warning begins and ends. Set it on several nodes, so that one can report the fai
 of another. The cluster still sends each message once.`,
 		Example: "  gatesync config set notify https://hooks.example.com/services/ID\n  gatesync notify test\n  gatesync notify",
 	}
-	cmd.RunE = a.onNotifier(func(ctx context.Context, c pb.NotifyClient) error {
-		s, err := client.Decode[notify.State](c.State(ctx, &pb.NotifyStateRequest{}))
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		s, err := client.Decode[notify.State](pb.NewNotifyClient(daemonCalls{a}).State(cmd.Context(), &pb.NotifyStateRequest{}))
 		if err != nil {
 			return err
 		}
 		a.showNotifications(s)
 		return a.printFacts(s)
-	})
+	}
 	cmd.AddCommand(a.notifyTestCmd())
 	return a.jsonFlag(cmd)
 }
@@ -62,18 +60,11 @@ func (a *app) notifyTestCmd() *cobra.Command {
 notify. The daemon tries once, and the command fails if the message is not accepted.`,
 		Example: "  gatesync notify test",
 	}
-	cmd.RunE = a.onNotifier(func(ctx context.Context, c pb.NotifyClient) error {
-		if _, err := c.Test(ctx, &pb.NotifyTestRequest{}); err != nil {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if _, err := pb.NewNotifyClient(daemonCalls{a}).Test(cmd.Context(), &pb.NotifyTestRequest{}); err != nil {
 			return err
 		}
 		return a.printResult(map[string]bool{"delivered": true}, "the receiver has accepted the test message\n")
-	})
-	return a.jsonFlag(cmd)
-}
-
-// onNotifier makes the RunE of a command that talks to the notifier of the running daemon.
-func (a *app) onNotifier(run func(context.Context, pb.NotifyClient) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, _ []string) error {
-		return a.withDaemon(cmd.Context(), func(conn grpc.ClientConnInterface) error { return run(cmd.Context(), pb.NewNotifyClient(conn)) })
 	}
+	return a.jsonFlag(cmd)
 }

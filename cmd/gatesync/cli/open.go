@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/session"
@@ -47,16 +46,14 @@ The link works once, within five minutes. The session ends after the time given 
 		if base = strings.TrimSuffix(base, "/"); base != "" && !isOrigin(base) {
 			return usage(cmd, fmt.Errorf("--url %q: give a scheme and a host without a path, like http://127.0.0.1:8000", base))
 		}
-		return a.withDaemon(cmd.Context(), func(conn grpc.ClientConnInterface) error {
-			if revoke {
-				res, err := pb.NewPageClient(conn).ClosePage(cmd.Context(), &pb.ClosePageRequest{})
-				if err != nil {
-					return err
-				}
-				return a.printResult(map[string]uint32{"revoked": res.GetEnded()}, "revoked %s\n", text.Plural(int(res.GetEnded()), "link"))
+		if revoke {
+			res, err := pb.NewPageClient(daemonCalls{a}).ClosePage(cmd.Context(), &pb.ClosePageRequest{})
+			if err != nil {
+				return err
 			}
-			return a.openPage(cmd.Context(), pb.NewPageClient(conn), base, duration)
-		})
+			return a.printResult(map[string]uint32{"revoked": res.GetEnded()}, "revoked %s\n", text.Plural(int(res.GetEnded()), "link"))
+		}
+		return a.openPage(cmd.Context(), pb.NewPageClient(daemonCalls{a}), base, duration)
 	}
 	return a.jsonFlag(cmd)
 }

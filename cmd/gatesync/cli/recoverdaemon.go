@@ -26,10 +26,11 @@ const (
 
 // recovery is a recovery that this command or the daemon carries out.
 type recovery struct {
-	facts offline.RecoveryFacts
-	do    func() (offline.Recovered, error)
-	close func() error
-	next  string // what the operator does afterwards
+	daemon pb.RecoveryClient // nil if none runs
+	facts  offline.RecoveryFacts
+	do     func() (offline.Recovered, error)
+	close  func() error
+	next   string // what the operator does afterwards
 }
 
 // openRecovery collects the facts from the data directory, or from the daemon that uses it.
@@ -42,7 +43,8 @@ func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, er
 	if running := (*datadir.RunningError)(nil); !errors.As(openErr, &running) || local.Absent(ctx, cfg.DataDir) {
 		return recovery{}, openErr
 	}
-	res, err := askRecovery(ctx, cfg.DataDir, &pb.RecoverRequest{Inspect: true})
+	daemon := pb.NewRecoveryClient(daemonCalls{a})
+	res, err := daemon.Recover(ctx, &pb.RecoverRequest{Inspect: true})
 	if status.Code(err) == codes.Unimplemented { // an older daemon must be stopped
 		err = openErr
 	}
@@ -50,32 +52,24 @@ func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, er
 		return recovery{}, err
 	}
 	r := recovery{
-		close: func() error { return nil },
-		next:  "the daemon keeps running, and commits the edits that have waited.",
+		daemon: daemon,
+		close:  func() error { return nil },
+		next:   "the daemon keeps running, and commits the edits that have waited.",
 	}
 	r.do = func() (offline.Recovered, error) { return r.inDaemon(ctx, cfg.DataDir, res) }
 	err = json.Unmarshal(res.GetFacts(), &r.facts)
 	return r, err
 }
 
-func askRecovery(ctx context.Context, dataDir string, req *pb.RecoverRequest) (*pb.RecoverResponse, error) {
-	conn, err := local.Dial(ctx, dataDir)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	return pb.NewRecoveryClient(conn).Recover(ctx, req)
-}
-
 // inDaemon has the daemon recover its node, and waits until it has opened that again.
 func (r recovery) inDaemon(ctx context.Context, dataDir string, before *pb.RecoverResponse) (done offline.Recovered, err error) {
 	ctx, cancel := context.WithTimeout(ctx, daemonRecoveryTimeout)
 	defer cancel()
-	_, err = askRecovery(ctx, dataDir, &pb.RecoverRequest{Inspect: true, Begin: true})
+	_, err = r.daemon.Recover(ctx, &pb.RecoverRequest{Inspect: true, Begin: true})
 	if status.Code(err) == codes.FailedPrecondition { // otherwise the daemon may have closed its socket before the answer was sent
 		return done, err
 	}
-	for res := before; err != nil || res.GetOpenedNs() == before.GetOpenedNs(); res, err = askRecovery(ctx, dataDir, &pb.RecoverRequest{}) {
+	for res := before; err != nil || res.GetOpenedNs() == before.GetOpenedNs(); res, err = r.daemon.Recover(ctx, &pb.RecoverRequest{}) {
 		if err := wait.For(ctx, daemonRecoveryInterval); err != nil {
 			return done, fmt.Errorf("the daemon has not finished the recovery; see its log: %w", err)
 		}

@@ -79,7 +79,7 @@ func writeRollouts(w io.Writer, rollouts []status.RolloutStatus, back *manifest.
 	}
 	if back != nil {
 		fmt.Fprintf(w, "last taken back: %s of tree %s, %s ago: %s\n",
-			client.Revisions(uint64(back.TakesBack), uint64(back.Revision-1)), back.Tree,
+			text.Revisions(uint64(back.TakesBack), uint64(back.Revision-1)), back.Tree,
 			text.Duration(now.Sub(time.Unix(0, back.Time)).Round(time.Second)), text.Printable(back.Message))
 	}
 }
@@ -92,7 +92,7 @@ var rolloutTexts = map[string]string{
 	"waiting":  "waiting",
 }
 
-func revisionsOf(r status.RolloutStatus) string { return client.Revisions(r.From, r.To) }
+func revisionsOf(r status.RolloutStatus) string { return text.Revisions(r.From, r.To) }
 
 type jsonTakenBack struct {
 	Tree     string    `json:"tree"`

@@ -82,14 +82,12 @@ secret earlier. A secret that was revoked cannot be set again.`,
 		if err != nil {
 			return usage(cmd, err)
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			put, err := putSecret(cmd.Context(), c, secret)
-			if err != nil {
-				return err
-			}
-			put.OverlapNs = int64(overlap)
-			return a.printSecretStatus(c.SetSecret(cmd.Context(), put))
-		})
+		put, err := putSecret(cmd.Context(), a.ask(), secret)
+		if err != nil {
+			return err
+		}
+		put.OverlapNs = int64(overlap)
+		return a.printSecretStatus(a.ask().SetSecret(cmd.Context(), put))
 	}
 	return a.jsonFlag(cmd)
 }

@@ -22,9 +22,7 @@ func (a *app) allowMove(ctx context.Context, req *pb.MoveTreeRequest) error {
 	}
 	trial := proto.CloneOf(req) // a move that is refused must open nothing
 	trial.DryRun = true
-	try := func() error {
-		return a.withLocal(ctx, func(c pb.LocalClient) error { _, err := c.MoveTree(ctx, trial); return err })
-	}
+	try := func() error { _, err := a.ask().MoveTree(ctx, trial); return err }
 	if err := try(); err != nil {
 		return err
 	}

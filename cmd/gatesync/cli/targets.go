@@ -71,13 +71,11 @@ that they can take over.`,
 		if err != nil {
 			return usage(cmd, err)
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			if _, err := c.AddTarget(cmd.Context(), &pb.AddTargetRequest{Target: machine.FromTarget(t)}); err != nil {
-				return err
-			}
-			return a.printResult(map[string]string{"name": t.Name, "address": t.Address},
-				"the cluster now keeps %s (%s) up to date; `gatesync targets list` shows its state\n", t.Name, t.Address)
-		})
+		if _, err := a.ask().AddTarget(cmd.Context(), &pb.AddTargetRequest{Target: machine.FromTarget(t)}); err != nil {
+			return err
+		}
+		return a.printResult(map[string]string{"name": t.Name, "address": t.Address},
+			"the cluster now keeps %s (%s) up to date; `gatesync targets list` shows its state\n", t.Name, t.Address)
 	}
 	return a.jsonFlag(cmd)
 }

@@ -41,35 +41,33 @@ standard error. --json prints both.`,
 		if ttl <= 0 || uses == 0 {
 			return usage(cmd, fmt.Errorf("--ttl %s --uses %d: both must be greater than zero", ttl, uses))
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.Token(cmd.Context(), &pb.TokenRequest{TtlNs: int64(ttl), Uses: uses})
-			if err != nil {
-				return err
+		res, err := a.ask().Token(cmd.Context(), &pb.TokenRequest{TtlNs: int64(ttl), Uses: uses})
+		if err != nil {
+			return err
+		}
+		uses := cmp.Or(res.GetUses(), uses) // an older daemon does not say
+		fmt.Fprintln(a.textOut(), res.GetToken())
+		s, err := client.Status(cmd.Context(), a.ask())
+		line, note := a.withGateways(cmd.Context(), joinLine(s, res.GetToken()))
+		if a.json {
+			facts := map[string]any{"token": res.GetToken(), "expires": time.Unix(0, res.GetExpiresNs()).UTC(), "uses": uses}
+			if err == nil { // otherwise the token is good all the same
+				facts["join"] = strings.ReplaceAll(line, " \\\n   ", "")
 			}
-			uses := cmp.Or(res.GetUses(), uses) // an older daemon does not say
-			fmt.Fprintln(a.textOut(), res.GetToken())
-			s, err := client.Status(cmd.Context(), c)
-			line, note := a.withGateways(cmd.Context(), joinLine(s, res.GetToken()))
-			if a.json {
-				facts := map[string]any{"token": res.GetToken(), "expires": time.Unix(0, res.GetExpiresNs()).UTC(), "uses": uses}
-				if err == nil { // otherwise the token is good all the same
-					facts["join"] = strings.ReplaceAll(line, " \\\n   ", "")
-				}
-				return a.printJSON(facts)
-			}
-			if err != nil {
-				return err
-			}
-			up, then := "gatesync up", "It joins and runs in the foreground. With --service it runs as a service."
-			if config.HasService(a.dataDir) {
-				up = "sudo gatesync up --service"
-				then = "It runs there as a service, with its directories at the same paths as here."
-			}
-			line, then = strings.Replace(line, "gatesync join", up, 1), then+note
-			fmt.Fprintf(a.Stderr, "\nvalid for %s until %s. On the new machine, with gatesync installed:\n  %s\n%s\n",
-				text.Plural(int(uses), "node"), stamp(res.GetExpiresNs()), line, then)
-			return nil
-		})
+			return a.printJSON(facts)
+		}
+		if err != nil {
+			return err
+		}
+		up, then := "gatesync up", "It joins and runs in the foreground. With --service it runs as a service."
+		if config.HasService(a.dataDir) {
+			up = "sudo gatesync up --service"
+			then = "It runs there as a service, with its directories at the same paths as here."
+		}
+		line, then = strings.Replace(line, "gatesync join", up, 1), then+note
+		fmt.Fprintf(a.Stderr, "\nvalid for %s until %s. On the new machine, with gatesync installed:\n  %s\n%s\n",
+			text.Plural(int(uses), "node"), stamp(res.GetExpiresNs()), line, then)
+		return nil
 	}
 	cmd.AddCommand(a.tokenListCmd(), a.tokenRevokeCmd())
 	return a.jsonFlag(cmd)

@@ -21,30 +21,24 @@ import (
 
 // tryDaemon has the running daemon try a write and the check in each tree.
 func (a *app) tryDaemon(ctx context.Context) error {
-	return a.withLocal(ctx, func(c pb.LocalClient) error {
-		res, err := c.Doctor(ctx, &pb.DoctorRequest{Trial: true})
-		if grpcstatus.Code(err) == codes.Unimplemented || len(res.GetJson()) > 0 {
-			fmt.Fprintln(a.Stderr, "warning: the daemon has an older version, so its trees were not tried")
-			return nil
-		}
-		for _, line := range res.GetUntried() {
-			fmt.Fprintf(a.Stderr, "warning: %s; see `gatesync status`\n", text.Printable(line))
-		}
-		if failed := res.GetFailed(); len(failed) > 0 {
-			return fmt.Errorf("the daemon runs, but its trial has failed; correct this, and run the command again:\n  %s",
-				text.Lines(strings.Join(failed, "\n  ")))
-		}
-		return err
-	})
+	res, err := a.ask().Doctor(ctx, &pb.DoctorRequest{Trial: true})
+	if grpcstatus.Code(err) == codes.Unimplemented || len(res.GetJson()) > 0 {
+		fmt.Fprintln(a.Stderr, "warning: the daemon has an older version, so its trees were not tried")
+		return nil
+	}
+	for _, line := range res.GetUntried() {
+		fmt.Fprintf(a.Stderr, "warning: %s; see `gatesync status`\n", text.Printable(line))
+	}
+	if failed := res.GetFailed(); len(failed) > 0 {
+		return fmt.Errorf("the daemon runs, but its trial has failed; correct this, and run the command again:\n  %s",
+			text.Lines(strings.Join(failed, "\n  ")))
+	}
+	return err
 }
 
 // logTrial is tryDaemon for the daemon of this process, which keeps running after a failure as the service does.
 func (a *app) logTrial(ctx context.Context, logger *slog.Logger) {
-	var res *pb.DoctorResponse
-	err := a.withLocal(ctx, func(c pb.LocalClient) (err error) {
-		res, err = c.Doctor(ctx, &pb.DoctorRequest{Trial: true})
-		return err
-	})
+	res, err := a.ask().Doctor(ctx, &pb.DoctorRequest{Trial: true})
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:

@@ -123,3 +123,11 @@ func Change(c manifest.Committed, added, changed, deleted string) string {
 	}
 	return changed
 }
+
+// Revisions names a range of revisions: "revision 7", "revisions 7 to 9".
+func Revisions(from, to uint64) string {
+	if from == to {
+		return fmt.Sprintf("revision %d", to)
+	}
+	return fmt.Sprintf("revisions %d to %d", from, to)
+}

@@ -39,7 +39,7 @@ func (c Client) Revert(ctx context.Context, r *Revert, timeout time.Duration) (E
 }
 
 // Revisions names the revisions for messages.
-func (r *Revert) Revisions() string { return Revisions(uint64(r.Span.First), uint64(r.Span.Last)) }
+func (r *Revert) Revisions() string { return text.Revisions(uint64(r.Span.First), uint64(r.Span.Last)) }
 
 // ErrChangedSince means that a revert would destroy later work.
 var ErrChangedSince = errors.New("nothing was committed, because later changes would be lost")

@@ -42,14 +42,6 @@ func (c Client) AwaitRolloutEnd(ctx context.Context, tree string, rev manifest.R
 	return nil, errors.New(res.GetRollout())
 }
 
-// Revisions names a range of revisions: "revision 7", "revisions 7 to 9".
-func Revisions(from, to uint64) string {
-	if from == to {
-		return fmt.Sprintf("revision %d", to)
-	}
-	return fmt.Sprintf("revisions %d to %d", from, to)
-}
-
 // Rollout says how an edit reaches the nodes.
 type Rollout struct {
 	Rules  *manifest.RolloutRules // nil uses the settings of the tree

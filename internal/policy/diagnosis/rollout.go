@@ -30,10 +30,7 @@ func (d *diagnoser) rollouts(t status.TreeStatus) (out []Finding) {
 }
 
 func rollout(r status.RolloutStatus) Finding {
-	name := fmt.Sprintf("the rollout of revisions %d to %d", r.From, r.To)
-	if r.From == r.To {
-		name = fmt.Sprintf("the rollout of revision %d", r.To)
-	}
+	name := "the rollout of " + text.Revisions(r.From, r.To)
 	f := Finding{Severity: Warning, Detail: r.Why, Command: showRollout}
 	switch r.State {
 	case manifest.RolloutPaused.String():

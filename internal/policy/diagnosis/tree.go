@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,12 +31,7 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 	if t.Standby != nil && t.SwitchRisk != "" {
 		found = append(found, UnsafeSwitch(t.SwitchRisk))
 	}
-	found = append(found, decisions(t)...)
-	found = append(found, hooks(t)...)
-	found = append(found, unfinishedEdit(t)...)
-	found = append(found, accessDiffers(t)...)
-	found = append(found, d.unreplicated(t)...)
-	found = append(found, d.rollouts(t)...)
+	found = slices.Concat(found, decisions(t), hooks(t), unfinishedEdit(t), accessDiffers(t), d.unreplicated(t), d.rollouts(t))
 	explained := rollsOut(d.status, t.Name) || t.Release != nil && (t.Release.Hold != nil || t.Release.Refused != nil)
 	if lag(t) > maxQuietLag && !explained {
 		found = append(found, Finding{

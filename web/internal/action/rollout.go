@@ -33,7 +33,7 @@ func (p Planner) rollout(ctx context.Context, r Request) (Plan, error) {
 		return plan, nil
 	}
 	o := s.Rollouts[i]
-	plan.Title += " of " + client.Revisions(o.From, o.To)
+	plan.Title += " of " + text.Revisions(o.From, o.To)
 	plan.Button, plan.Danger = button, verb == "abort" || verb == "finish"
 	plan.Fingerprint = fingerprint(r.Verb, tree, fmt.Sprint(o.From, o.To), o.State)
 	plan.Effects = rolloutEffects(verb, o)
@@ -87,7 +87,7 @@ func changesBetween(ctx context.Context, daemon client.Client, tree string, from
 func steer(ctx context.Context, daemon client.Client, verb, user string, o status.RolloutStatus) (Result, error) {
 	done := map[string]string{"pause": "paused", "resume": "resumed", "finish": "finished", "abort": "aborted"}[verb]
 	_, err := daemon.SteerRollout(ctx, &pb.SteerRolloutRequest{Tree: o.Tree, Action: verb, Why: done + " by " + user, Newest: o.To})
-	revisions := client.Revisions(o.From, o.To)
+	revisions := text.Revisions(o.From, o.To)
 	if err != nil || verb != "abort" {
 		return Result{Text: fmt.Sprintf("The rollout of %s is %s.", revisions, done)}, err
 	}
