@@ -84,13 +84,9 @@ type tab struct {
 }
 
 func tabs(current string) []tab {
-	all := []tab{
-		{Title: "Overview", Link: "/"}, {Title: "Nodes", Link: "/nodes"}, {Title: "Files", Link: "/files"},
-		{Title: "History", Link: "/history"}, {Title: "Saved copies", Link: "/conflicts"}, {Title: "Held", Link: "/held"},
-		{Title: "Rollouts", Link: "/rollouts"},
+	to := func(title, link string) tab { return tab{title, link, link == current} }
+	return []tab{
+		to("Overview", "/"), to("Nodes", "/nodes"), to("Files", "/files"), to("History", "/history"),
+		to("Saved copies", "/conflicts"), to("Held", "/held"), to("Rollouts", "/rollouts"),
 	}
-	for i := range all {
-		all[i].Current = all[i].Link == current
-	}
-	return all
 }

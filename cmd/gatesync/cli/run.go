@@ -137,8 +137,7 @@ func (a *app) asDaemon(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// supervisor returns node.Options.Supervise, which is nil without systemd.
-// After the set-up of a gateway, it also tries the trees.
+// supervisor returns node.Options.Supervise. It reports to systemd, and tries the trees after the set-up of a gateway.
 func (a *app) supervisor(cfg config.Config, logger *slog.Logger) func(ctx context.Context, stuck func() []string) error {
 	if a.daemon.notifier == nil && !a.daemon.trial {
 		return nil

@@ -12,7 +12,6 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
@@ -47,7 +46,7 @@ standard error. --json prints both.`,
 		}
 		uses := cmp.Or(res.GetUses(), uses) // an older daemon does not say
 		fmt.Fprintln(a.textOut(), res.GetToken())
-		s, err := client.Status(cmd.Context(), a.ask())
+		s, err := a.daemonStatus(cmd.Context())
 		line, note := a.withGateways(cmd.Context(), joinLine(s, res.GetToken()))
 		if a.json {
 			facts := map[string]any{"token": res.GetToken(), "expires": time.Unix(0, res.GetExpiresNs()).UTC(), "uses": uses}

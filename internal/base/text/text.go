@@ -94,15 +94,11 @@ func Span(d time.Duration) string {
 // Lines replaces each character that could command a terminal. It keeps line breaks, and
 // turns tabs into blanks.
 func Lines(s string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case r == '\t':
-			return ' '
-		case r == '\n' || unicode.IsPrint(r):
-			return r
-		}
-		return unicode.ReplacementChar
-	}, s)
+	lines := strings.Split(strings.ReplaceAll(s, "\t", " "), "\n")
+	for i, line := range lines {
+		lines[i] = Printable(line)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // Verb returns the form of a verb that goes with a number.
