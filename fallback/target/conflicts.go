@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -55,70 +56,101 @@ func listKept(dataDir string, skip func(tree string) bool) (list []KeptItem, err
 	return list, nil
 }
 
-// findKept finds a conflict by its id.
-func findKept(dataDir, id string) (KeptItem, error) {
-	list, err := listKept(dataDir, nil)
-	if err != nil {
-		return KeptItem{}, err
+// KeptCopy is a KeptItem with its content, which is a saved.File if `gatesync rsync` has saved it.
+type KeptCopy struct {
+	KeptItem
+	saved.Copy
+}
+
+// FindKept returns the copies that have these ids, or that runs with these ids have saved. Without ids it returns
+// all. An error comes together with the copies that were found.
+func FindKept(dataDir string, ids ...string) (list []KeptCopy, err error) {
+	files, others, err := saved.Store(dataDir).Find(ids...)
+	if len(ids) == 0 || len(others) > 0 {
+		conflicts, unread := listKept(dataDir, nil)
+		err = cmp.Or(unread, err)
+		for _, k := range conflicts {
+			if len(ids) == 0 || slices.Contains(others, k.ID) {
+				list = append(list, KeptCopy{k, pushConflict{k, dataDir}})
+				others = slices.DeleteFunc(others, func(id string) bool { return id == k.ID })
+			}
+		}
 	}
-	i := slices.IndexFunc(list, func(x KeptItem) bool { return x.ID == id })
-	if i < 0 {
-		return KeptItem{}, fmt.Errorf("%q: %w", id, worktree.ErrNoConflict)
+	for _, f := range files {
+		c := worktree.Conflict{ID: f.ID, Path: manifest.Path(f.Path), Lost: f.Entry(), Time: f.Time.UnixNano(), Why: "deleted by a copy"}
+		if f.Batch.Run == "" || f.Batch.Edited {
+			c.Why = "made or edited at the destination"
+		}
+		list = append(list, KeptCopy{KeptItem{"tree", c}, f})
 	}
-	return list[i], nil
+	if err == nil && len(others) > 0 {
+		err = fmt.Errorf("%q: %w", others[0], worktree.ErrNoConflict)
+	}
+	return list, err
+}
+
+// withKept calls use with the one copy that an id names.
+func withKept(dataDir, id string, use func(saved.Copy) error) error {
+	list, err := FindKept(dataDir, id)
+	if len(list) != 1 {
+		return cmp.Or(err, fmt.Errorf("%q: %w", id, worktree.ErrNoConflict))
+	}
+	return use(list[0])
 }
 
 // Kept lists the conflicts of a target. It fails while a push is running.
 func Kept(dataDir string) (list []KeptItem, err error) {
-	if list, err = listKept(dataDir, nil); err != nil {
-		return nil, err
-	}
-	files, err := saved.Store(dataDir).List()
-	for _, f := range files {
-		why := "made or edited at the destination"
-		if f.Batch.Run != "" && !f.Batch.Edited {
-			why = "deleted by a copy"
-		}
-		list = append(list, KeptItem{"tree", worktree.Conflict{
-			ID: f.ID, Path: manifest.Path(f.Path), Lost: f.Entry(), Time: f.Time.UnixNano(), Why: why,
-		}})
+	copies, err := FindKept(dataDir)
+	for _, c := range copies {
+		list = append(list, c.KeptItem)
 	}
 	return list, err
 }
 
 // KeptContent writes the content of a conflict to w. It fails while a push is running.
 func KeptContent(dataDir, id string, w io.Writer) error {
-	copyOut := func(r io.ReadCloser, err error) error {
+	return withKept(dataDir, id, func(c saved.Copy) error {
+		r, err := c.Open()
 		if err != nil {
 			return err
 		}
 		_, err = io.Copy(w, r)
 		return errors.Join(err, r.Close())
-	}
-	if files, _, _ := saved.Store(dataDir).Find(id); len(files) == 1 { // Kept reports errors
-		return copyOut(files[0].Open())
-	}
-	item, err := findKept(dataDir, id)
-	if err != nil {
-		return err
-	}
-	if !item.Lost.HasContent() {
-		return fmt.Errorf("saved copy %q is a %s, which has no content", id, item.Lost)
+	})
+}
+
+// DropKept deletes a conflict. The next push deletes its content.
+func DropKept(dataDir, id string) error { return withKept(dataDir, id, saved.Copy.Drop) }
+
+// pushConflict is a saved.Copy in the records and the blob store of pushes.
+type pushConflict struct {
+	KeptItem
+	dataDir string
+}
+
+func (c pushConflict) Drop() error {
+	return worktree.DropConflictIn(recordsFile(c.dataDir, c.Tree), c.ID)
+}
+
+func (c pushConflict) Open() (io.ReadCloser, error) {
+	if !c.Lost.HasContent() {
+		return nil, fmt.Errorf("saved copy %q is a %s, which has no content", c.ID, c.Lost)
 	}
 	// Opening a blob store writes to it, so this opens a copy. Between pushes the store has only conflicts.
 	scratch, err := os.MkdirTemp("", "gatesync-conflict-")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer func() { _ = os.RemoveAll(scratch) }() // the content was delivered all the same
-	if err := os.CopyFS(scratch, storeWith{os.DirFS(filepath.Join(dataDir, "blobs")), item.Lost.Digest}); err != nil {
-		return fmt.Errorf("read saved copy %q: %w", id, err)
+	defer func() { _ = os.RemoveAll(scratch) }() // an open blob stays readable
+	if err := os.CopyFS(scratch, storeWith{os.DirFS(filepath.Join(c.dataDir, "blobs")), c.Lost.Digest}); err != nil {
+		return nil, fmt.Errorf("read saved copy %q: %w", c.ID, err)
 	}
 	blobs, err := blob.Open(scratch, blob.Options{})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return errors.Join(copyOut(blobs.Open(item.Lost.Digest)), blobs.Close())
+	defer blobs.Close()
+	return blobs.Open(c.Lost.Digest)
 }
 
 // storeWith is the directory of a blob store without the files of large blobs, except for one.
@@ -134,16 +166,4 @@ func (s storeWith) ReadDir(name string) ([]fs.DirEntry, error) {
 		d, err := manifest.ParseDigest(e.Name())
 		return err == nil && d != s.digest
 	}), err
-}
-
-// DropKept deletes a conflict. The next push deletes its content.
-func DropKept(dataDir, id string) error {
-	if files, _, _ := saved.Store(dataDir).Find(id); len(files) == 1 { // Kept reports errors
-		return files[0].Drop()
-	}
-	item, err := findKept(dataDir, id)
-	if err != nil {
-		return err
-	}
-	return worktree.DropConflictIn(recordsFile(dataDir, item.Tree), id)
 }

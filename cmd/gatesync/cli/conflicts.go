@@ -99,7 +99,7 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 			return usage(cmd, errors.New("--all-nodes needs --all, and takes no --node"))
 		}
 		if target.IsTarget(a.dataDir) && a.isHere(on) {
-			return a.resolveKept(cmd.Context(), action, done, args, all, on)
+			return a.resolveKept(cmd.Context(), action, done, args, on)
 		}
 		resolve := func(ctx context.Context, a *app, c pb.LocalClient) error {
 			req := &pb.ConflictsRequest{Action: action, Ids: args, All: all}

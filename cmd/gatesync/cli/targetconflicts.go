@@ -40,51 +40,49 @@ func (a *app) listKept(on nodeChoice) error {
 	return nil
 }
 
-// resolveKept restores or deletes saved copies on a target.
-func (a *app) resolveKept(ctx context.Context, action, done string, ids []string, all bool, on nodeChoice) error {
-	list, err := target.Kept(a.dataDir)
-	if err != nil {
-		return err
-	}
-	paths := map[string]string{}
-	for _, k := range list {
-		paths[k.ID] = text.Path(string(k.Path))
-		if all && !on.leavesOut(k.Tree) {
-			ids = append(ids, k.ID)
-		}
-	}
-	if len(ids) == 0 {
+// resolveKept restores or deletes saved copies on a target. Without ids it takes all.
+func (a *app) resolveKept(ctx context.Context, action, done string, ids []string, on nodeChoice) error {
+	list, unfound := target.FindKept(a.dataDir, ids...)
+	list = slices.DeleteFunc(list, func(k target.KeptCopy) bool { return on.leavesOut(k.Tree) })
+	if len(list) == 0 && unfound == nil {
 		fmt.Fprintln(a.textOut(), "no saved copies")
 	}
-	files, others, err := saved.Store(a.dataDir).Find(ids...)
-	if err == nil && action == "restore" {
-		err = a.restoreSaved(ctx, files, others)
+	var failures error
+	if action == "restore" {
+		list, failures = a.restoreKept(ctx, list)
 	}
-	if err != nil {
-		return err
-	}
-	for _, f := range files {
-		if err := f.Drop(); err != nil {
-			return err
+	for _, k := range list {
+		if err := k.Drop(); err != nil {
+			return errors.Join(unfound, failures, err)
 		}
-		fmt.Fprintf(a.textOut(), "%s %s  %s\n", done, f.ID, paths[f.ID])
+		fmt.Fprintf(a.textOut(), "%s %s  %s\n", done, k.ID, text.Path(string(k.Path)))
 	}
-	for _, id := range others {
-		if err := target.DropKept(a.dataDir, id); err != nil {
-			return err
-		}
-		fmt.Fprintf(a.textOut(), "dropped %s  %s\n", id, paths[id])
-	}
-	return nil
+	return errors.Join(unfound, failures)
 }
 
-// restoreSaved puts files back where `gatesync rsync` has found them. others are the ids that no such file has.
-func (a *app) restoreSaved(ctx context.Context, files []saved.File, others []string) error {
-	if len(others) > 0 || slices.ContainsFunc(files, func(f saved.File) bool { return f.Batch.Run == "" }) {
-		return errors.New(a.advise("on a target, only the files that a recent run of `gatesync rsync` has saved can be restored, " +
-			"because the next push would undo a change: get other content with `gatesync conflicts show ID`, and add it to the source"))
-	}
+// restoreKept puts files back where `gatesync rsync` has found them. Other copies do not stop that.
+func (a *app) restoreKept(ctx context.Context, list []target.KeptCopy) (restored []target.KeptCopy, failures error) {
 	host := a.copyHost()
 	host.DataDir, host.CacheFile = func(string) string { return a.dataDir }, func(string) string { return "" }
-	return transfer.Restore(ctx, files, host)
+	var inBatches []target.KeptCopy
+	var files []saved.File
+	for _, k := range list {
+		err := errors.New("the next push would undo that; add its content to the source")
+		if f, ok := k.Copy.(saved.File); f.Batch.Run != "" {
+			inBatches, files = append(inBatches, k), append(files, f)
+			continue
+		} else if ok {
+			err = saved.Store(a.dataDir).WithBatch(f, func(f saved.File) error { return transfer.Restore(ctx, []saved.File{f}, host) })
+		}
+		if err == nil {
+			restored = append(restored, k)
+			continue
+		}
+		show := a.advise("`gatesync conflicts show " + k.ID + "` prints it")
+		failures = errors.Join(failures, fmt.Errorf("%s is not restored: %w (%s)", text.Path(string(k.Path)), err, show))
+	}
+	if err := transfer.Restore(ctx, files, host); err != nil {
+		return restored, errors.Join(failures, err)
+	}
+	return append(restored, inBatches...), failures
 }

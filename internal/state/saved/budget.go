@@ -61,9 +61,12 @@ func (b Budget) Limit(arriving int64) int64 { return min(b.total/10, (b.Free+b.S
 
 // Trim removes expired batches, and then the oldest, edits last, until the rest is within a limit. Those of one run stay.
 func (b Budget) Trim(limit int64, run string, now time.Time) {
-	for _, batch := range b.batches {
-		if batch.Run != run && (b.Stored > limit || now.Sub(batch.time) > MaxAge) && os.RemoveAll(batch.dir) == nil {
-			b.Stored -= batch.Cost
+	for _, expired := range []bool{true, false} {
+		for _, batch := range b.batches {
+			due := expired == (now.Sub(batch.time) > MaxAge) && (expired || b.Stored > limit)
+			if due && batch.Run != run && os.RemoveAll(batch.dir) == nil {
+				b.Stored -= batch.Cost
+			}
 		}
 	}
 }

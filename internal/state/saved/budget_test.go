@@ -36,3 +36,16 @@ func TestOldestBatchesOfAllStoresExpireButNoFileOfTheRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestExpiredEditGoesBeforeNewerBatches(t *testing.T) {
+	s, now := Store(t.TempDir()), time.Now()
+	for _, age := range []time.Duration{MaxAge + time.Hour, time.Hour} {
+		if _, err := s.Begin(Batch{Run: RunAt(now.Add(-age)), Cost: 100, Edited: age > MaxAge}, Origin{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.Budget().Trim(100, RunAt(now), now)
+	if left := s.batches(); len(left) != 1 || left[0].Edited {
+		t.Errorf("left: %+v", left)
+	}
+}

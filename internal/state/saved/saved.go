@@ -15,6 +15,12 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
+// Copy is saved content in any of the stores of a target. File implements it.
+type Copy interface {
+	Open() (io.ReadCloser, error)
+	Drop() error
+}
+
 // File describes a saved file or link.
 type File struct {
 	ID     string    `json:"-"`
@@ -65,13 +71,14 @@ func (s Store) List() (files []File, err error) {
 }
 
 // Find returns the files that have these ids, or that runs with these ids have saved. It also returns the other ids.
+// Without ids it returns all files.
 func (s Store) Find(ids ...string) (files []File, unknown []string, err error) {
 	files, err = s.List()
 	wanted, known := map[string]bool{}, map[string]bool{}
 	for _, id := range ids {
 		wanted[id] = id != ""
 	}
-	files = slices.DeleteFunc(files, func(f File) bool { return !wanted[f.ID] && !wanted[f.Batch.Run] })
+	files = slices.DeleteFunc(files, func(f File) bool { return len(ids) > 0 && !wanted[f.ID] && !wanted[f.Batch.Run] })
 	for _, f := range files {
 		known[f.ID], known[f.Batch.Run] = true, true
 	}
