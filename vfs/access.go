@@ -37,11 +37,7 @@ func (m modesOnly) Grant(p manifest.Path, expect Stat, _ Owner, mode, _ uint32) 
 	return m.fs.Chmod(p, expect, mode)
 }
 
-func (f *gatedFS) As(o Owner) FS {
-	view := *f
-	view.FS = GranterOf(f.FS).As(o)
-	return &view
-}
+func (f *gatedFS) As(o Owner) FS { return newGatedFS(f.gate, f.mount, GranterOf(f.FS).As(o)) }
 
 func (f *gatedFS) CanGive(o Owner) (bool, error) {
 	return ask(f, "chown", "", func() (bool, error) { return GranterOf(f.FS).CanGive(o) }, nil)

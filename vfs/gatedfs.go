@@ -41,7 +41,7 @@ func (g *Gate) OpenRoot(o Options) (FS, error) {
 
 // Behind returns an FS whose calls go through a gate. For a call that hangs, the caller gets ErrHung.
 // Path and Capabilities do not touch the file system and do not need the gate.
-func Behind(g *Gate, below FS) FS { return &gatedFS{FS: below, gate: g, mount: g.at()} }
+func Behind(g *Gate, below FS) FS { return newGatedFS(g, g.at(), below) }
 
 // GateOf returns the gate of an FS, or nil if it has none. Use it for other calls on the Path of the
 // FS.
@@ -53,24 +53,44 @@ func GateOf(f FS) *Gate {
 }
 
 type gatedFS struct {
-	FS
-	noLabels // a root behind a gate is not local, so it has no label
-	gate     *Gate
-	mount    int // the mount on which it was opened; calls that hang in others do not matter
+	intercepted // by the gatedFS itself
+	noLabels    // a root behind a gate is not local, so it has no label
+	FS          FS
+	gate        *Gate
+	mount       int // the mount on which it was opened; calls that hang in others do not matter
 }
 
-var _ FS = (*gatedFS)(nil)
-
-// do is Gate.Do, and adds operation and path to a *HungError.
-func (f *gatedFS) do(op, path string, fn func() error) error {
-	_, err := ask(f, op, path, func() (struct{}, error) { return struct{}{}, fn() }, nil)
-	return err
+func newGatedFS(g *Gate, mount int, below FS) *gatedFS {
+	f := &gatedFS{FS: below, gate: g, mount: mount}
+	f.Interceptor = f
+	return f
 }
 
-func (f *gatedFS) long(op, path string, fn func() error) error {
-	_, err := askLong(f, op, path, func() (struct{}, error) { return struct{}{}, fn() })
-	return err
+func (f *gatedFS) Below() FS { return f.FS }
+
+// Run is Gate.Do or Gate.Long, and adds operation and path to a *HungError.
+func (f *gatedFS) Run(c Call, run func() error) error {
+	patience := f.gate.patience
+	if c.slow {
+		patience = f.gate.long
+	}
+	_, err := pass(f.gate, f.mount, c.op, patience, func() (struct{}, error) { return struct{}{}, run() }, func(struct{}) {
+		if c.discard != nil {
+			c.discard()
+		}
+	})
+	return hung(c.op, c.Path, err)
 }
+
+func (f *gatedFS) WrapFile(file File, path string) File {
+	return &gatedFile{File: file, fs: f, path: path}
+}
+func (f *gatedFS) WrapWFile(w WFile, name string) WFile {
+	return &gatedWFile{WFile: w, fs: f, name: name}
+}
+
+func (f *gatedFS) do(op, path string, fn func() error) error   { return f.Run(quick("", op, path), fn) }
+func (f *gatedFS) long(op, path string, fn func() error) error { return f.Run(slow("", op, path), fn) }
 
 // hung adds operation and path to a *HungError.
 func hung(op, path string, err error) error {
@@ -85,176 +105,21 @@ func ask[T any](f *gatedFS, op, path string, fn func() (T, error), late func(T))
 	return v, hung(op, path, err)
 }
 
-func askLong[T any](f *gatedFS, op, path string, fn func() (T, error)) (T, error) {
-	v, err := pass(f.gate, f.mount, op, f.gate.long, fn, nil)
-	return v, hung(op, path, err)
-}
-
 // Check reads the kernel's list of mounts first. So it also answers if the root is on a mount that
 // hangs and that was replaced by another one.
 func (f *gatedFS) Check() error {
 	if m, err := f.gate.Mount(); err == nil && withSubmounts(m, f.gate.Real()) != f.mount {
 		return pathError("check", f.Path(), ErrRootReplaced)
 	}
-	return f.do("check", "", f.FS.Check)
+	return f.intercepted.Check()
 }
 
-func (f *gatedFS) Free() (int64, error) { return ask(f, "statfs", "", f.FS.Free, nil) }
 func (f *gatedFS) Close() error {
 	return hung("close", "", f.gate.closeIn(f.mount, "close", f.FS.Close))
 }
 
-func (f *gatedFS) Lstat(p manifest.Path) (Stat, error) {
-	return ask(f, "lstat", string(p), func() (Stat, error) { return f.FS.Lstat(p) }, nil)
-}
-
-// ReadDir can take long, because it reads the attributes of each name.
-func (f *gatedFS) ReadDir(p manifest.Path) ([]Entry, error) {
-	return askLong(f, "readdir", string(p), func() ([]Entry, error) { return f.FS.ReadDir(p) })
-}
-
-func (f *gatedFS) ReadKinds(p manifest.Path) ([]Entry, error) {
-	return askLong(f, "readdir", string(p), func() ([]Entry, error) { return f.FS.ReadKinds(p) })
-}
-
-func (f *gatedFS) Readlink(p manifest.Path) (string, error) {
-	return ask(f, "readlink", string(p), func() (string, error) { return f.FS.Readlink(p) }, nil)
-}
-
-func (f *gatedFS) Open(p manifest.Path) (File, error) {
-	return f.file("open", string(p), func() (File, error) { return f.FS.Open(p) })
-}
-
-func (f *gatedFS) OpenStaged(name string) (File, error) {
-	return f.file("open", name, func() (File, error) { return f.FS.OpenStaged(name) })
-}
-
-func (f *gatedFS) file(op, path string, open func() (File, error)) (File, error) {
-	file, err := ask(f, op, path, open, func(late File) { _ = late.Close() })
-	if err != nil {
-		return nil, err
-	}
-	return &gatedFile{File: file, fs: f, path: path}, nil
-}
-
-func (f *gatedFS) Create(name string, mode uint32) (WFile, error) {
-	return f.stageFile("create", name, func() (WFile, error) { return f.FS.Create(name, mode) })
-}
-
-func (f *gatedFS) Adopt(name string, mode uint32, file string) (WFile, error) {
-	return f.stageFile("link", name, func() (WFile, error) { return f.FS.Adopt(name, mode, file) })
-}
-
-func (f *gatedFS) stageFile(op, name string, stage func() (WFile, error)) (WFile, error) {
-	w, err := ask(f, op, name, stage, func(late WFile) { _ = late.Close() })
-	if err != nil {
-		return nil, err
-	}
-	return &gatedWFile{WFile: w, fs: f, name: name}, nil
-}
-
-func (f *gatedFS) StageLink(name, target string) error {
-	return f.do("symlink", name, func() error { return f.FS.StageLink(name, target) })
-}
-
-func (f *gatedFS) StatStaged(name string) (Stat, error) {
-	return ask(f, "lstat", name, func() (Stat, error) { return f.FS.StatStaged(name) }, nil)
-}
-
-func (f *gatedFS) ReadlinkStaged(name string) (string, error) {
-	return ask(f, "readlink", name, func() (string, error) { return f.FS.ReadlinkStaged(name) }, nil)
-}
-
-func (f *gatedFS) RemoveStaged(name string) error {
-	return f.do("remove", name, func() error { return f.FS.RemoveStaged(name) })
-}
-
-func (f *gatedFS) ListStaged() ([]string, error) {
-	return askLong(f, "list staging", "", f.FS.ListStaged)
-}
-
-func (f *gatedFS) SyncStaging() error { return f.long("sync", "", f.FS.SyncStaging) }
-
-func (f *gatedFS) Exchange(name string, p manifest.Path) error {
-	return f.do("exchange", string(p), func() error { return f.FS.Exchange(name, p) })
-}
-
-func (f *gatedFS) Place(name string, p manifest.Path) error {
-	return f.do("place", string(p), func() error { return f.FS.Place(name, p) })
-}
-
-func (f *gatedFS) PlaceNew(name string, p manifest.Path) (Stat, error) {
-	return ask(f, "place", string(p), func() (Stat, error) { return f.FS.PlaceNew(name, p) }, nil)
-}
-
-func (f *gatedFS) Replace(name string, p manifest.Path) error {
-	return f.do("replace", string(p), func() error { return f.FS.Replace(name, p) })
-}
-
-func (f *gatedFS) TakeOut(p manifest.Path, name string) error {
-	return f.do("take out", string(p), func() error { return f.FS.TakeOut(p, name) })
-}
-
-func (f *gatedFS) Rename(from, to manifest.Path) error {
-	return f.do("rename", string(from), func() error { return f.FS.Rename(from, to) })
-}
-
-func (f *gatedFS) LinkOut(p manifest.Path, name string) error {
-	return f.do("link out", string(p), func() error { return f.FS.LinkOut(p, name) })
-}
-
-func (f *gatedFS) PlaceCopy(name string, p manifest.Path, replace bool) error {
-	return f.long("place a copy", string(p), func() error { return f.FS.PlaceCopy(name, p, replace) })
-}
-
-func (f *gatedFS) Overwrite(name string, p manifest.Path) error {
-	return f.long("overwrite", string(p), func() error { return f.FS.Overwrite(name, p) })
-}
-
-func (f *gatedFS) RemoveChecked(p manifest.Path, expect Stat) error {
-	return f.long("remove", string(p), func() error { return f.FS.RemoveChecked(p, expect) })
-}
-
-func (f *gatedFS) Inherit(name string, p manifest.Path) error {
-	return f.do("inherit", string(p), func() error { return f.FS.Inherit(name, p) })
-}
-
-func (f *gatedFS) Mkdir(p manifest.Path, mode uint32) error {
-	return f.do("mkdir", string(p), func() error { return f.FS.Mkdir(p, mode) })
-}
-
-func (f *gatedFS) Rmdir(p manifest.Path) error {
-	return f.do("rmdir", string(p), func() error { return f.FS.Rmdir(p) })
-}
-
-func (f *gatedFS) Chmod(p manifest.Path, expect Stat, mode uint32) error {
-	return f.do("chmod", string(p), func() error { return f.FS.Chmod(p, expect, mode) })
-}
-
-func (f *gatedFS) SyncDir(p manifest.Path) error {
-	return f.long("sync", string(p), func() error { return f.FS.SyncDir(p) })
-}
-
-func (f *gatedFS) SyncFile(p manifest.Path) error {
-	return f.long("sync", string(p), func() error { return f.FS.SyncFile(p) })
-}
-
-func (f *gatedFS) SyncFS() error { return f.long("syncfs", "", f.FS.SyncFS) }
-
-func (f *gatedFS) ReadMarker() ([]byte, error) {
-	return ask(f, "read marker", "", f.FS.ReadMarker, nil)
-}
-
-func (f *gatedFS) MarkerIdentity() (DirIdentity, error) {
-	return ask(f, "stat marker", "", f.FS.MarkerIdentity, nil)
-}
-
 func (f *gatedFS) Identity() (RootIdentity, error) {
 	return ask(f, "stat", "", LabelerOf(f.FS).Identity, nil)
-}
-
-func (f *gatedFS) WriteMarker(content []byte) error {
-	return f.long("write marker", "", func() error { return f.FS.WriteMarker(content) })
 }
 
 // gatedFile reads into buffers of its own, because a read that was left behind may still write

@@ -5,46 +5,8 @@ import (
 	"errors"
 	"os"
 
-	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
-
-// Open implements vfs.FS.
-func (f *FS) Open(p manifest.Path) (vfs.File, error) {
-	return f.open("Open", string(p), func() (vfs.File, error) { return f.FS.Open(p) })
-}
-
-// OpenStaged implements vfs.FS.
-func (f *FS) OpenStaged(name string) (vfs.File, error) {
-	return f.open("OpenStaged", name, func() (vfs.File, error) { return f.FS.OpenStaged(name) })
-}
-
-// open opens a file whose operations pass the injector, too.
-func (f *FS) open(op, path string, run func() (vfs.File, error)) (vfs.File, error) {
-	below, err := ask(f.inject, op, path, run)
-	if err != nil {
-		return nil, err
-	}
-	return &file{below, f.inject, path}, nil
-}
-
-// Create implements vfs.FS.
-func (f *FS) Create(name string, mode uint32) (vfs.WFile, error) {
-	below, err := ask(f.inject, "Create", name, func() (vfs.WFile, error) { return f.FS.Create(name, mode) })
-	if err != nil {
-		return nil, err
-	}
-	return &wfile{below, f.inject, name}, nil
-}
-
-// Adopt implements vfs.FS.
-func (f *FS) Adopt(name string, mode uint32, file string) (vfs.WFile, error) {
-	below, err := ask(f.inject, "Adopt", name, func() (vfs.WFile, error) { return f.FS.Adopt(name, mode, file) })
-	if err != nil {
-		return nil, err
-	}
-	return &wfile{below, f.inject, name}, nil
-}
 
 type file struct {
 	vfs.File
