@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/fallback/blocks"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -78,14 +79,7 @@ type cachedDelta struct {
 	dropped     bool   // removed from the cache; guarded by deltas.mu
 }
 
-func (m *cachedDelta) finished() bool {
-	select {
-	case <-m.done:
-		return true
-	default:
-		return false
-	}
-}
+func (m *cachedDelta) finished() bool { return await.IsClosed(m.done) }
 
 func newDeltaCache(store Store) *deltaCache {
 	d := &deltaCache{

@@ -18,17 +18,13 @@ func (s *Syncer) RunIdle(ctx context.Context) error {
 	}
 	defer s.running.Store(false)
 	s.idle.Store(true)
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-s.inbox.ready:
-		}
+	for woken(ctx, s.inbox.ready) {
 		_, calls := s.inbox.take()
 		for _, fn := range calls {
 			fn(s.loop)
 		}
 	}
+	return nil
 }
 
 // IdleStatus is Status for a tree in RunIdle. It compares the saved notes with the disk, so that they

@@ -35,12 +35,7 @@ func (r *waitingRecorder) run(ctx context.Context) {
 		}
 		return l.Waiting(before)
 	}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-r.wake:
-		}
+	for woken(ctx, r.wake) {
 		if wait.For(ctx, waitingInterval) == nil {
 			r.ask(ctx, unlessMoving)
 		}

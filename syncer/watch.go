@@ -141,10 +141,7 @@ func (w *watcher) readAll(ctx context.Context) {
 	for ctx.Err() == nil {
 		n := w.current()
 		if n == nil {
-			select {
-			case <-ctx.Done():
-			case <-w.changed:
-			}
+			woken(ctx, w.changed)
 			continue
 		}
 		pulse.Idle(ctx)

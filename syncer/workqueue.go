@@ -33,15 +33,15 @@ func (q *workQueue[T]) take(n int) []T {
 
 // serve runs until ctx ends. After each signal, it calls work until that reports that nothing is left.
 func serve(ctx context.Context, ready wait.Signal, work func() (more bool)) {
-	for {
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return
-		case <-ready:
-		}
+	for pulse.Idle(ctx); woken(ctx, ready); pulse.Idle(ctx) {
 		for more := true; more && ctx.Err() == nil; {
 			more = work()
 		}
 	}
+}
+
+// woken waits for a signal. It returns false when ctx ends.
+func woken(ctx context.Context, signal wait.Signal) bool {
+	_, err := receive(ctx, nil, signal)
+	return err == nil
 }

@@ -151,27 +151,18 @@ func (h *Hanging) Release() { h.let.Do(func() { close(h.release) }) }
 
 // Switch is an Injector whose faults come and go while the FS is in use. The
 // zero Switch injects none.
-type Switch struct {
-	mu  sync.Mutex
-	now Injector
-}
+type Switch struct{ now atomic.Pointer[Injector] }
 
 // Set replaces the injector. nil injects nothing.
-func (s *Switch) Set(i Injector) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.now = i
-}
+func (s *Switch) Set(i Injector) { s.now.Store(&i) }
 
 // Op implements Injector.
 func (s *Switch) Op(op, p string) error {
-	s.mu.Lock()
-	now := s.now
-	s.mu.Unlock()
-	if now == nil {
+	now := s.now.Load()
+	if now == nil || *now == nil {
 		return nil
 	}
-	return now.Op(op, p)
+	return (*now).Op(op, p)
 }
 
 // Trace records the operations as "name path", in order.
