@@ -40,7 +40,8 @@ func TestRestoreOfFilesThatTheReleaseHasSaved(t *testing.T) {
 				t.Fatal(copied, err)
 			}
 			data := stores[0]
-			for id, f := range map[string]saved.File{"f": {Path: []byte("d/older"), Mode: 0o640}, "l": {Path: []byte("l"), Link: []byte("a")}} {
+			older := map[string]saved.File{"f": {Path: []byte("d/older"), Mode: 0o640}, "l": {Path: []byte("l"), Link: []byte("a")}}
+			for id, f := range older {
 				description, err := json.Marshal(f)
 				check(err, os.MkdirAll(data+"/saved", 0o700), os.WriteFile(data+"/saved/"+id, []byte("edit"), 0o600),
 					os.WriteFile(data+"/saved/"+id+".json", description, 0o600))
@@ -68,7 +69,8 @@ func TestRestoreOfFilesThatTheReleaseHasSaved(t *testing.T) {
 			file, fileErr := os.Stat(dst + "/d/older")
 			dir, dirErr := os.Stat(dst + "/d")
 			check(readErr, linkErr, fileErr, dirErr)
-			if r.code != 0 || len(left) > 0 || string(content) != "edit" || link != "a" || file.Mode() != 0o640 || dir.Mode().Perm() != 0o700 {
+			if r.code != 0 || len(left) > 0 || string(content) != "edit" || link != "a" ||
+				file.Mode() != 0o640 || dir.Mode().Perm() != 0o700 {
 				t.Error(r, left, content, link, file.Mode(), dir.Mode())
 			}
 		})
