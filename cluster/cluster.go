@@ -127,3 +127,14 @@ func (e *unknownError) Is(target error) bool {
 
 // As lets errors.As search the wrapped error.
 func (e *unknownError) As(target any) bool { return errors.As(e.err, target) }
+
+// Find returns the member with an id, and reports whether there is one.
+func Find(members []Member, id NodeID) (Member, bool) {
+	if i := slices.IndexFunc(members, func(m Member) bool { return m.ID == id }); i >= 0 {
+		return members[i], true
+	}
+	return Member{}, false
+}
+
+// Votes reports whether the member is a voter.
+func (m Member) Votes() bool { return m.Role == Voter }

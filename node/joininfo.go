@@ -1,8 +1,8 @@
 package node
 
 import (
-	"context"
-
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
@@ -15,35 +15,23 @@ const (
 	entryOverhead = 80
 )
 
-// joinInfo adds the kinds of gateway, and the files for a dry run, to the answer for a joiner whose token is valid.
-type joinInfo struct {
-	pb.JoinInfoServer
-	node *servers
+// joinerGateway returns the kind of gateway that a joiner is told for a tree. Until the cluster has recorded one, this node's counts.
+func (n *storage) joinerGateway(tree string) string {
+	if own, ok := lists.Find(n.trees.Wanted(), func(t config.Tree) bool { return t.Name == tree }); ok && !n.gatewayRecorded(tree) {
+		return setup.KindOf(own)
+	}
+	return n.gatewayOf(tree)
 }
 
-// Describe implements pb.JoinInfoServer.
-func (s joinInfo) Describe(ctx context.Context, req *pb.DescribeRequest) (*pb.DescribeResponse, error) {
-	res, err := s.JoinInfoServer.Describe(ctx, req)
-	if err != nil {
-		return nil, err
+// joinerListing returns the next files of a tree for the dry run of a join, or nil if the tree is unknown.
+func (n *storage) joinerListing(tree string, after manifest.Path) *pb.TreeListing {
+	view, known := n.log.View(tree)
+	if !known {
+		return nil
 	}
-	for _, t := range res.GetTrees() {
-		t.Gateway = s.node.gatewayOf(t.GetName())
-		for _, own := range s.node.trees.Wanted() {
-			if own.Name == t.GetName() && !s.node.gatewayRecorded(own.Name) {
-				t.Gateway = setup.KindOf(own)
-			}
-		}
-	}
-	if view, known := s.node.log.View(req.GetListTree()); known {
-		res.Listing = listFiles(view.Manifest, manifest.Path(req.GetListAfter()), maxListing)
-		for _, r := range s.node.report.CommonRules() {
-			if r.GetTree() == req.GetListTree() {
-				res.Listing.Preset, res.Listing.Ignore = r.GetPreset(), r.GetIgnore()
-			}
-		}
-	}
-	return res, nil
+	listing, rules := listFiles(view.Manifest, after, maxListing), lists.OfTree(n.report.CommonRules(), tree)
+	listing.Preset, listing.Ignore = rules.GetPreset(), rules.GetIgnore()
+	return listing
 }
 
 // listFiles returns the files and links that follow a path, until they have room bytes.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
@@ -70,6 +71,7 @@ type process struct {
 	memory   *memoryLimiter
 	loops    pulse.Board // all loops of this daemon
 	work     work.Board
+	closers  []func() error // of the open parts, in the order of their opening
 	renew    wait.Signal    // asks for new certificates
 	trees    *trees.Set     // the supervisors fill it
 	report   *report.Report // the servers fill it; nothing calls it before Run
@@ -96,4 +98,12 @@ func (n *Node) open() error {
 }
 
 // Close gives up a node that was never run. Run closes by itself.
-func (n *Node) Close() error { return errors.Join(n.servers.close(), n.storage.close()) }
+func (n *Node) Close() (err error) {
+	for _, closePart := range slices.Backward(n.closers) {
+		err = errors.Join(err, closePart())
+	}
+	return err
+}
+
+// onClose adds an open part to those that Close closes. A node that runs closes its parts in stages instead.
+func (n *process) onClose(closePart func() error) { n.closers = append(n.closers, closePart) }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore"
 )
@@ -33,11 +34,6 @@ func (l releasedLog) Revision() manifest.Revision {
 // Since lists the commits that all nodes may take.
 func (l releasedLog) Since(tree string, after manifest.Revision) (commits []manifest.Commit, whole bool) {
 	v, _ := l.Store.View(tree)
-	all, whole := l.Store.Since(tree, after)
-	for _, c := range all {
-		if v.Rollout == nil || c.Revision <= v.Rollout.Base {
-			commits = append(commits, c)
-		}
-	}
-	return commits, whole
+	commits, whole = l.Store.Since(tree, after)
+	return lists.Filter(commits, func(c manifest.Commit) bool { return v.Rollout == nil || c.Revision <= v.Rollout.Base }), whole
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -30,16 +32,11 @@ func (n *process) reload() (status.Settings, error) {
 
 // reloadOnSignal reloads whenever Options.Reload asks for it.
 func (n *process) reloadOnSignal(ctx context.Context) error {
-	for {
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-n.opts.Reload:
-		}
+	for pulse.Idle(ctx); await.Next(ctx, n.opts.Reload, nil); pulse.Idle(ctx) {
 		pulse.Busy(ctx, pulse.Short)
 		_, _ = n.reload() // it logs the result
 	}
+	return nil
 }
 
 // reportSettings answers `gatesync config`. With reload, it returns when the trees run with the new settings.
@@ -72,14 +69,10 @@ func (n *replication) startTrees(s *stages) error {
 func (n *storage) clusterTrees() (all []status.ClusterTree) {
 	common := n.joinerRules()
 	for _, t := range n.log.Trees() {
-		tree := status.ClusterTree{Name: t.Name}
+		r := lists.OfTree(common, t.Name)
+		tree := status.ClusterTree{Name: t.Name, Preset: r.GetPreset(), Ignore: r.GetIgnore()}
 		if n.log.Format() >= machine.UntrackFormat { // until then a node may go back to a version without these settings
 			tree.Gateway = n.gatewayOf(t.Name)
-		}
-		for _, r := range common {
-			if r.GetTree() == t.Name {
-				tree.Preset, tree.Ignore = r.GetPreset(), r.GetIgnore()
-			}
 		}
 		if rules.Of(n.log.Rules(), t.Name).Value(rules.Preset) != "" { // a copy would win over later changes
 			tree.Preset = ""
@@ -108,10 +101,7 @@ func (n *storage) announce(ctx context.Context) error {
 		changed := n.trees.Changed()
 		announcer := &peers.Announcer{Self: n.self(), Log: n.clusterLog(), Logger: n.logger}
 		stop := periodic.InBackground(ctx, func(ctx context.Context) { _ = announcer.Run(ctx) }) // it ends only with ctx
-		select {
-		case <-ctx.Done():
-		case <-changed:
-		}
+		await.Next(ctx, changed, nil)
 		stop()
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/command/checkup"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/remote"
@@ -21,6 +20,7 @@ func (n *servers) openRouter() (err error) {
 		Dial: n.server.Dial, Caller: transport.Peer, Relay: n.peers.Via, Parent: n.topology.Parent,
 	})
 	if err == nil {
+		n.onClose(n.router.Close)
 		n.router.Register(n.server.GRPC())
 	}
 	return err
@@ -36,15 +36,12 @@ func (n *servers) route(ctx context.Context) error {
 // consoleService adds the calls about this node that exist for the sake of other members.
 type consoleService struct {
 	pb.LocalServer
-	journal  *remote.Journal
-	settings func() config.Config
-	trial    func(context.Context) *pb.DoctorResponse
-	host     platform.Host
+	node *servers
 }
 
 // Actions implements pb.LocalServer.
 func (s consoleService) Actions(_ context.Context, req *pb.ActionsRequest) (*pb.ActionsResponse, error) {
-	actions, err := s.journal.List(int(req.GetLimit()))
+	actions, err := s.node.journal.List(int(req.GetLimit()))
 	if err != nil {
 		return nil, err
 	}
@@ -55,9 +52,9 @@ func (s consoleService) Actions(_ context.Context, req *pb.ActionsRequest) (*pb.
 // Doctor implements pb.LocalServer.
 func (s consoleService) Doctor(ctx context.Context, req *pb.DoctorRequest) (*pb.DoctorResponse, error) {
 	if req.GetTrial() {
-		return s.trial(ctx), nil
+		return s.node.trial(ctx), nil
 	}
-	report, err := checkup.Run(platform.With(ctx, s.host), s.settings())
+	report, err := checkup.Run(platform.With(ctx, s.node.opts.Host), s.node.settings.current())
 	if err != nil {
 		return nil, err
 	}

@@ -79,21 +79,6 @@ func (n *servers) start(s *stages) {
 	}
 }
 
-// close gives up parts that were never started.
-func (n *servers) close() error {
-	var errs []error
-	if n.local != nil {
-		errs = append(errs, n.local.Close(), os.Remove(local.Socket(n.cfg.DataDir)))
-	}
-	if n.router != nil {
-		errs = append(errs, n.router.Close())
-	}
-	if n.web != nil {
-		errs = append(errs, n.web.Close())
-	}
-	return errors.Join(errs...)
-}
-
 // fillReport gives the report all parts.
 func (n *servers) fillReport() {
 	*n.report = report.Report{
@@ -128,11 +113,13 @@ func (n *servers) openDoors() (err error) {
 		if err != nil {
 			return err
 		}
+		n.onClose(n.web.Close)
 		n.report.HTTP, links.address = n.web.Addr(), n.web.Addr()
 	}
 	if n.local, err = local.ListenOn(n.opts.Host, n.cfg.DataDir); err != nil {
 		return err
 	}
+	n.onClose(func() error { return errors.Join(n.local.Close(), os.Remove(local.Socket(n.cfg.DataDir))) })
 	n.localSrv = n.router.SocketServer(service)
 	n.notifier.ServeCommands(n.localSrv)
 	pb.RegisterPageServer(n.localSrv, links)
@@ -180,9 +167,10 @@ func (n *servers) registerCluster() {
 	joins := &lineage.Survivor{
 		Guard: &n.lineage, JoinServer: api.NewJoin(join), JoinSecretServer: api.NewJoinSecret(n.log, n.identity, n.server.Refusals()),
 	}
-	joins.JoinInfoServer = joinInfo{node: n, JoinInfoServer: api.NewJoinInfo(api.JoinInfoConfig{
+	joins.JoinInfoServer = api.NewJoinInfo(api.JoinInfoConfig{
 		Log: n.log, Ready: n.knowsTrees, CurrentTrees: n.trees.Wanted, Refusals: n.server.Refusals(),
-	})}
+		Gateway: n.joinerGateway, Listing: n.joinerListing,
+	})
 	pb.RegisterJoinServer(n.server.JoinGRPC(), joins)
 	pb.RegisterJoinSecretServer(n.server.JoinGRPC(), joins)
 	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), joins)
@@ -194,10 +182,7 @@ func (n *servers) localService() pb.LocalServer {
 	if !n.opts.Visit {
 		cfg.Router = n.router
 	}
-	return consoleService{
-		LocalServer: n.supervisors.Serve(api.NewLocal(cfg)), journal: n.journal, settings: n.settings.current, trial: n.trial,
-		host: n.opts.Host,
-	}
+	return consoleService{LocalServer: n.supervisors.Serve(api.NewLocal(cfg)), node: n}
 }
 
 func (n *servers) localConfig() api.LocalConfig {

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,6 +79,7 @@ func (n *storage) open() (err error) {
 	}
 	n.cfg.Name = n.file.NameFor(n.cfg.Name)
 	n.ahead = opener.ReadAhead(n.cfg, n.opts.Host.BootID())
+	n.onClose(n.ahead.Close)
 	n.settings = newSettings(n.cfg, n.opts.Settings)
 	n.cfg.Trees = nil // only the settings know them
 	if level := n.opts.LogLevel; level != nil {
@@ -102,6 +102,7 @@ func (n *storage) open() (err error) {
 	}
 	n.ownRole.Open(n.file, n.log, func(observer bool, at uint64) error { return n.record.SaveRole(observer, at) })
 	n.push = fallback.NewPush(n.file.Node, fallback.StoreOf(n.blobs), connections{n.server}, n.logger)
+	n.onClose(n.closeCarrier)
 	n.push.Scratch(n.blobs.Scratch())
 	n.push.UseEarly(n.blobs)
 	n.settings.follow(func(c config.Config) { n.push.Limit(int64(c.Limit)) })
@@ -148,27 +149,6 @@ func (n *storage) start(s *stages) {
 	}
 }
 
-// close gives up parts that were never started.
-func (n *storage) close() error {
-	errs := []error{n.ahead.Close()}
-	if n.log != nil {
-		errs = append(errs, n.log.Close())
-	}
-	if n.push != nil {
-		errs = append(errs, n.closeCarrier())
-	}
-	if n.server != nil {
-		errs = append(errs, n.server.Close())
-	}
-	if n.blobs != nil {
-		errs = append(errs, n.blobs.Close())
-	}
-	if n.lock != nil {
-		errs = append(errs, n.lock.Close())
-	}
-	return errors.Join(errs...)
-}
-
 // takeDataDir reads node.json and locks the data directory.
 func (n *storage) takeDataDir() (instance transport.Instance, err error) {
 	if n.file, err = n.dir.ReadNode(); err != nil { // before the lock, which would make a directory
@@ -177,6 +157,7 @@ func (n *storage) takeDataDir() (instance transport.Instance, err error) {
 	if n.lock, err = n.dir.LockWhenFree(); err != nil {
 		return instance, err
 	}
+	n.onClose(n.lock.Close)
 	switch wasOpen, err := n.dir.CloseToOthers(); {
 	case err != nil:
 		n.logger.Warn("other users can read the data directory, which has the key of the cluster's CA", "err", err)
@@ -232,6 +213,7 @@ func (n *storage) listen(instance transport.Instance) (err error) {
 	if err != nil {
 		return err
 	}
+	n.onClose(n.server.Close)
 	n.life.NoteIn(n.server.Refusals())
 	return nil
 }
@@ -250,7 +232,11 @@ func (n *storage) openStores() error {
 		return err
 	})
 	err := n.openLog()
-	return cmp.Or(blobs.Wait(), err)
+	if err := blobs.Wait(); err != nil {
+		return err
+	}
+	n.onClose(n.blobs.Close)
+	return err
 }
 
 func (n *storage) openLog() (err error) {
@@ -265,6 +251,7 @@ func (n *storage) openLog() (err error) {
 	if err != nil {
 		return fmt.Errorf("open the log: %w", err)
 	}
+	n.onClose(n.log.Close)
 	n.members.SetLog(n.log)
 	n.life.SetLog(n.log)
 	n.format.SetLog(n.log)

@@ -11,10 +11,10 @@ import (
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
-	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -37,12 +37,9 @@ func (n *replication) newUpkeep() *target.Upkeep {
 
 // treeRules returns the ignore rules that most members have, also for trees that this node lacks.
 func (n *replication) treeRules() map[string]cluster.Rules {
-	reported, all := map[string]*pb.TreeRules{}, map[string]cluster.Rules{}
-	for _, r := range n.report.CommonRules() {
-		reported[r.GetTree()] = r
-	}
+	reported, all := n.report.CommonRules(), map[string]cluster.Rules{}
 	for _, t := range n.log.Trees() {
-		r := rules.Updated(rules.Of(n.log.Rules(), t.Name), reported[t.Name]) // the reports may be older than the log
+		r := rules.Updated(rules.Of(n.log.Rules(), t.Name), lists.OfTree(reported, t.Name)) // the reports may be older than the log
 		all[t.Name] = cluster.Rules{Preset: r.GetPreset(), Ignore: r.GetIgnore()}
 	}
 	return all

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
@@ -43,11 +44,8 @@ func (n *replication) untrackIgnored(ctx context.Context) error {
 		if again != nil {
 			wake = nil
 		}
-		select {
-		case <-ctx.Done():
+		if !await.Next(ctx, wake, again) {
 			return nil
-		case <-wake:
-		case <-again:
 		}
 	}
 }

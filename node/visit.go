@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/remote"
@@ -124,12 +125,10 @@ func (n *Node) reachCluster(ctx context.Context, o VisitOptions) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, api.QuorumWithin)
 	defer cancel()
-	select {
-	case <-n.trees.Opened():
-		return nil
-	case <-ctx.Done():
+	if !await.Next(ctx, n.trees.Opened(), nil) {
 		return fmt.Errorf("the cluster does not know all of this node's trees: %w", ctx.Err())
 	}
+	return nil
 }
 
 // catchUp waits until the log is read, and asks the other members for their state.
@@ -139,10 +138,7 @@ func (n *Node) catchUp(ctx context.Context, timeout time.Duration) error {
 	ch, stop := n.log.Watch()
 	defer stop()
 	for !n.log.CaughtUp() || !n.log.Quorum() {
-		select {
-		case <-ch:
-		case <-time.After(currentPollInterval):
-		case <-ctx.Done():
+		if !await.Next(ctx, ch, time.After(currentPollInterval)) {
 			return fmt.Errorf("no leader was found within %s%s; `gatesync resync --from HOST:PORT` names a member to begin with: %w",
 				timeout, n.silentMembers(), cluster.ErrNoQuorum)
 		}
@@ -150,9 +146,7 @@ func (n *Node) catchUp(ctx context.Context, timeout time.Duration) error {
 	if err := n.log.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
-	asking, cancelAsking := context.WithTimeout(ctx, refreshTimeout)
-	defer cancelAsking()
-	n.peers.Refresh(asking)
+	n.peers.RefreshWithin(ctx, refreshTimeout)
 	return nil
 }
 

@@ -29,7 +29,7 @@ func (s *Store) Barrier(ctx context.Context) error {
 		}
 		select {
 		case <-moved:
-		case <-s.closing:
+		case <-s.life.Done():
 			return ErrClosed
 		case <-ctx.Done():
 			return fmt.Errorf("this node has applied the log up to %d, not yet up to %d: %w", s.fsm.applied.Load(), index, ctx.Err())

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -32,7 +32,7 @@ func (s *Store) Close() error {
 
 func (s *Store) close() error {
 	s.handOver()
-	close(s.closing)
+	s.endLife()
 	within(drainTimeout, s.inside.Close)
 	stopping := s.raft.Shutdown()
 	// The connections are closed now, because Raft would only close them at its
@@ -51,10 +51,6 @@ func (s *Store) close() error {
 	// A mark that cannot be saved is one that the next start does without.
 	_ = s.noteCommitted(s.fsm.applied.Load())
 	return s.disk.Close()
-}
-
-func (s *Store) isClosing() bool {
-	return await.IsClosed(s.closing)
 }
 
 // handOver gives leadership to another voter, so that the cluster need not notice
@@ -122,9 +118,7 @@ func (s *Store) transferTo(id cluster.NodeID) error {
 		if !errors.Is(err, raft.ErrEnqueueTimeout) || i == tries {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-s.closing:
+		if wait.For(s.life, pause) != nil {
 			return ErrClosed
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/sealed"
 )
@@ -152,7 +153,7 @@ func (s *Store) report(err error) {
 func (s *Store) halt(err error) error {
 	if errors.Is(err, sealed.ErrDamaged) && s.started.Load() {
 		s.report(err)
-		<-s.closing
+		<-s.life.Done()
 		runtime.Goexit()
 	}
 	return err
@@ -163,26 +164,18 @@ func (s *Store) halt(err error) error {
 // close the store.
 func (s *Store) Guard(ctx context.Context) error {
 	pulse.Idle(ctx)
-	select {
-	case <-ctx.Done():
+	if !await.Next(ctx, s.damaged, nil) {
 		return nil
-	case <-s.damaged:
-		return *s.damage.Load()
 	}
+	return *s.damage.Load()
 }
 
 // renewSnapshots makes a new snapshot whenever one was found damaged, until the
 // store closes. Nodes that lag need one.
 func (s *Store) renewSnapshots(ctx context.Context, wanted <-chan struct{}) {
-	for {
-		pulse.Idle(ctx)
-		select {
-		case <-s.closing:
-			return
-		case <-wanted:
-		}
+	for pulse.Idle(ctx); await.Next(ctx, wanted, nil); pulse.Idle(ctx) {
 		pulse.Busy(ctx, pulse.Long)
-		if err := s.raft.Snapshot().Error(); err != nil && !s.isClosing() {
+		if err := s.raft.Snapshot().Error(); err != nil && ctx.Err() == nil {
 			s.logger.Warn("cannot make a new snapshot in place of the damaged one yet", "err", err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -49,7 +50,7 @@ func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, e
 	}
 	for {
 		changed := s.leaders.Next()
-		out, index, err := s.attempt(ctx, changed, cmd)
+		out, index, err := s.attempt(ctx, cmd)
 		if err == nil {
 			return out, index, nil
 		}
@@ -60,7 +61,7 @@ func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, e
 		select {
 		case <-changed:
 		case <-time.After(retry.Next()):
-		case <-s.closing:
+		case <-s.life.Done():
 			return nil, 0, end(ErrClosed)
 		case <-ctx.Done():
 		}
@@ -85,7 +86,7 @@ func (s *Store) givenUp(ended, last error) error {
 }
 
 // attempt tries once, with the present leader. It ends when the leader changes.
-func (s *Store) attempt(ctx context.Context, changed <-chan struct{}, cmd *pb.Command) (*pb.Outcome, uint64, error) {
+func (s *Store) attempt(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error) {
 	if s.raft.State() == raft.Leader {
 		return s.ApplyLocal(ctx, cmd)
 	}
@@ -98,32 +99,20 @@ func (s *Store) attempt(ctx context.Context, changed <-chan struct{}, cmd *pb.Co
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer periodic.InBackground(ctx, func(ctx context.Context) { s.cancelWhenLost(ctx, cancel, changed, leader) })()
+	defer context.AfterFunc(s.life, cancel)()
+	// The attempt ends with the leadership, because a former leader may never answer.
+	defer periodic.InBackground(ctx, func(ctx context.Context) {
+		defer cancel()
+		_ = await.Change(ctx, s.leaders.Next, func() bool {
+			now, _ := s.Leader()
+			return now != leader
+		})
+	})()
 	out, index, err := s.cfg.Forward.Forward(ctx, leader, cmd)
 	if err == nil {
 		s.transport.traffic.sent.Add(int64(proto.Size(cmd)))
 	}
 	return out, index, err
-}
-
-// cancelWhenLost calls cancel when leader no longer leads, because its answer may
-// never come.
-func (s *Store) cancelWhenLost(ctx context.Context, cancel context.CancelFunc, changed <-chan struct{}, leader cluster.NodeID) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.closing:
-			cancel()
-			return
-		case <-changed:
-		}
-		changed = s.leaders.Next()
-		if now, _ := s.Leader(); now != leader {
-			cancel()
-			return
-		}
-	}
 }
 
 // ApplyLocal commits a command if this node leads, and otherwise returns a
@@ -158,7 +147,7 @@ func (s *Store) ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, u
 		return a.outcome, a.index, a.err
 	case <-ctx.Done():
 		return nil, 0, ctx.Err()
-	case <-s.closing:
+	case <-s.life.Done():
 		return nil, 0, ErrClosed
 	}
 }
@@ -176,7 +165,7 @@ func (s *Store) enter(ctx context.Context, entry []byte) (<-chan answer, error) 
 	case s.slots <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-s.closing:
+	case <-s.life.Done():
 		return nil, ErrClosed
 	}
 	to := make(chan answer, 1)

@@ -167,7 +167,7 @@ func (f *Feed) Next(ctx context.Context) (Portion, error) {
 		select {
 		case <-moved:
 		case <-periodic.Next(feedPollInterval):
-		case <-f.s.closing:
+		case <-f.s.life.Done():
 			return Portion{}, ErrClosed
 		case <-ctx.Done():
 			return Portion{}, ctx.Err()

@@ -52,7 +52,7 @@ func (s *Store) follow(ctx context.Context) {
 		pulse.Idle(ctx)
 		select {
 		case <-news:
-		case <-s.closing:
+		case <-s.life.Done():
 			return
 		}
 	}

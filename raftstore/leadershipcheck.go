@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 )
 
 // verifyTimeout bounds how long a leader waits until a majority confirms that it
@@ -25,18 +25,9 @@ type leadershipCheck struct {
 	question singleflight.Group
 }
 
-// verifyLeader asks a majority whether this node still leads. It returns ErrClosed if the store is closing.
+// verifyLeader asks a majority whether this node still leads. It fails if the store is closing.
 func (s *Store) verifyLeader() error {
-	answer := make(chan error, 1)
-	if !s.inside.Go(func() { answer <- s.raft.VerifyLeader().Error() }) {
-		return ErrClosed
-	}
-	select {
-	case err := <-answer:
-		return err
-	case <-s.closing:
-		return ErrClosed
-	}
+	return s.wait(s.life, func() error { return s.raft.VerifyLeader().Error() })
 }
 
 // raftProbeInterval is how often probeRaft probes Raft.
@@ -45,10 +36,7 @@ const raftProbeInterval = 10 * time.Second
 // probeRaft sends a request to the main goroutine of Raft at an interval. Any answer will do. While that
 // goroutine is stuck, this loop is stuck, too, and is reported.
 func (s *Store) probeRaft(ctx context.Context) {
-	pulse.Busy(ctx, pulse.Short)
-	for open := true; open; open = s.pause(ctx, raftProbeInterval) {
-		_ = s.verifyLeader()
-	}
+	periodic.Every(ctx, raftProbeInterval, func() { _ = s.verifyLeader() })
 }
 
 // latest returns when this node last certainly led. It asks again unless the last

@@ -55,10 +55,8 @@ func (s *Store) Promote(ctx context.Context, id cluster.NodeID) error {
 // barredFromVoting reports whether the log says that a node must not vote. That may have been
 // committed after the caller of Promote made its decision.
 func (s *Store) barredFromVoting(id cluster.NodeID) bool {
-	for _, m := range s.machine.Members() {
-		if m.ID == id {
-			return m.Wish == cluster.NonVoter || m.Role == cluster.Follower
-		}
+	if m, ok := cluster.Find(s.machine.Members(), id); ok {
+		return m.Wish == cluster.NonVoter || m.Role == cluster.Follower
 	}
 	return s.machine.Removed(id) || s.Format() >= machine.UnattendedFormat // it was forgotten
 }
@@ -117,12 +115,8 @@ func (s *Store) yield(ctx context.Context, id cluster.NodeID) error {
 }
 
 func (s *Store) role(id cluster.NodeID) cluster.Role {
-	for _, srv := range s.raft.GetConfiguration().Configuration().Servers {
-		if cluster.NodeID(srv.ID) == id {
-			return roleOf(srv.Suffrage)
-		}
-	}
-	return ""
+	srv, _ := cluster.Find(serversOf(s.raft.GetConfiguration().Configuration()), id)
+	return srv.Role
 }
 
 // reconfigure waits for a change of Raft's configuration to be committed.

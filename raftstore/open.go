@@ -70,7 +70,8 @@ type Store struct {
 	damaged chan struct{}         // closed when the log turned out to be damaged
 	damage  atomic.Pointer[error] // set before
 
-	closing   chan struct{}
+	life      context.Context // ends when Close has handed the leadership over
+	endLife   context.CancelFunc
 	closeOnce sync.Once
 	closeErr  error
 	running   sync.WaitGroup // the loops
@@ -134,7 +135,7 @@ func writeFirst(cfg Config, init *pb.InitCluster, first cluster.Member, more []*
 		return err
 	}
 	defer func() { err = errors.Join(err, disk.Close()) }()
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(cfg.Dir, keepSnapshots, newRaftLogger(cfg.Log))
+	snapshots, err := openSnapshots(cfg.Dir, cfg.Log)
 	if err != nil {
 		return err
 	}
@@ -193,9 +194,10 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 	}
 	s := &Store{
 		cfg: cfg, logger: cfg.Log, machine: machine.NewMachine(), disk: disk, stream: newStream(cfg.Stream, cfg.ID, cfg.Tuning.RPC),
-		slots: make(chan struct{}, maxInside), closing: make(chan struct{}), damaged: make(chan struct{}),
+		slots: make(chan struct{}, maxInside), damaged: make(chan struct{}),
 		outdated: make(chan uint32, 1), failed: make(chan error, 1),
 	}
+	s.life, s.endLife = context.WithCancel(context.Background())
 	s.machineReads = s.machine
 	s.fsm = &fsm{machine: s.machine, moved: func(changeset bool) { s.applied.Send(); s.watchers.notifyOf(changeset) }, ahead: s.fellBehind}
 	s.fsm.replaced = func(snapshot uint64, revision manifest.Revision) {
@@ -204,7 +206,7 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 	}
 	s.logs = &watchedLogs{logs: contentLogs{wrap(disk), cfg.KeepContent}}
 	s.stable = &retryingStableStore{
-		StableStore: cfg.saves(disk), halt: s.halt, logger: s.logger, closing: s.closing, failed: s.failed,
+		StableStore: cfg.saves(disk), halt: s.halt, logger: s.logger, closing: s.life.Done(), failed: s.failed,
 		fence: func() { s.stream.fence(termNotSaved) },
 	}
 	s.lookAtDisk()
@@ -225,16 +227,13 @@ func (s *Store) start() (err error) {
 	}
 	s.voteFloor.Store(floor)
 	config := s.cfg.raftConfig()
-	files, err := raft.NewFileSnapshotStoreWithLogger(s.cfg.Dir, keepSnapshots, config.Logger)
+	kept, err := openSnapshots(s.cfg.Dir, s.logger)
 	if err != nil {
 		return err
 	}
 	renew := wait.NewSignal()
-	kept := &snapshots{
-		SnapshotStore: files, dir: s.cfg.Dir, logger: s.logger,
-		made:  func(index uint64) error { return s.disk.SetUint64(snapshotKey, index) },
-		renew: renew.Send,
-	}
+	kept.renew = renew.Send
+	kept.made = func(index uint64) error { return s.disk.SetUint64(snapshotKey, index) }
 	if err := s.whole(kept); err != nil {
 		return err
 	}
@@ -268,9 +267,9 @@ func (s *Store) start() (err error) {
 	return nil
 }
 
-// loop runs a loop that ends when the store closes. Its context only carries its pulse.
+// loop runs a loop whose context ends when the store closes.
 func (s *Store) loop(name string, fn func(ctx context.Context)) {
-	ctx, ended := s.cfg.Loops.Watch(context.Background(), "log: "+name)
+	ctx, ended := s.cfg.Loops.Watch(s.life, "log: "+name)
 	s.running.Go(func() {
 		defer ended()
 		fn(ctx)

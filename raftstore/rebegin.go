@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -40,12 +41,11 @@ func (r Replayed) Rebegin(dir string, self cluster.NodeID) (err error) {
 	if err = errors.Join(err, disk.Close()); err != nil {
 		return err
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, newRaftLogger(Config{}.withDefaults().Log))
+	kept, err := openSnapshots(dir, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}
-	made := func(uint64) error { return nil } // writeNumbers has saved the index
-	kept := &snapshots{SnapshotStore: files, dir: dir, made: made}
+	kept.made = func(uint64) error { return nil }                  // writeNumbers has saved the index
 	_, encoder := raft.NewInmemTransport(raft.ServerAddress(self)) // needed for an old field of snapshots
 	sink, err := kept.Create(raft.SnapshotVersionMax, r.Last, r.LastTerm, onlyVoter(self), 1, encoder)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -117,9 +118,7 @@ func snapshotsIn(dir string) (*snapshots, error) {
 	if _, err := os.Stat(filepath.Join(dir, snapshotDir)); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	logger := Config{}.withDefaults().Log
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, newRaftLogger(logger))
-	return &snapshots{SnapshotStore: files, dir: dir, logger: logger}, err
+	return openSnapshots(dir, slog.New(slog.DiscardHandler))
 }
 
 func number(disk *disk, key string) (uint64, error) {

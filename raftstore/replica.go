@@ -28,13 +28,13 @@ func (s *Store) call(ctx context.Context, command any, in io.Reader) (any, error
 	case s.transport.passed <- raft.RPC{Command: command, Reader: in, RespChan: back}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-s.closing:
+	case <-s.life.Done():
 		return nil, ErrClosed
 	}
 	select {
 	case r := <-back:
 		return r.Response, r.Error
-	case <-s.closing:
+	case <-s.life.Done():
 		return nil, ErrClosed
 	}
 }
@@ -235,7 +235,7 @@ func (s *Store) fedUp(ctx context.Context) (bool, error) {
 		case <-moved:
 		case <-ctx.Done():
 			return true, ctx.Err()
-		case <-s.closing:
+		case <-s.life.Done():
 			return true, ErrClosed
 		}
 	}

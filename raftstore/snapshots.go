@@ -275,3 +275,9 @@ func (s *snapshots) oldest() uint64 {
 	}
 	return all[len(all)-1].Index
 }
+
+// openSnapshots opens the snapshots of a log, and makes their directory if it is missing.
+func openSnapshots(dir string, logger *slog.Logger) (*snapshots, error) {
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, newRaftLogger(logger))
+	return &snapshots{SnapshotStore: files, dir: dir, logger: logger}, err
+}

@@ -28,7 +28,7 @@ func (s *Store) Propose(ctx context.Context, c manifest.Changeset) (manifest.Res
 	if c.ID.Seq == 0 {
 		s.sequence.skipTo(s.machine.NewestSequence(string(s.cfg.ID)))
 		seq, err := s.sequence.take(ctx)
-		if s.isClosing() {
+		if s.life.Err() != nil {
 			err = ErrClosed // and so the disk may be gone
 		}
 		if err != nil {

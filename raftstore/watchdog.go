@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // logs is the log store that the watchdog wraps.
@@ -57,13 +58,8 @@ func (s *Store) watchdog(ctx context.Context) {
 // pause waits for the next round of a loop. It returns false if the store closes first.
 func (s *Store) pause(ctx context.Context, interval time.Duration) bool {
 	pulse.Idle(ctx)
-	select {
-	case <-s.closing:
-		return false
-	case <-periodic.Next(interval):
-		pulse.Busy(ctx, pulse.Short)
-		return true
-	}
+	defer pulse.Busy(ctx, pulse.Short)
+	return wait.For(ctx, periodic.UntilNext(interval)) == nil
 }
 
 // yieldInterval bounds how often leadership moves if no disk has room.

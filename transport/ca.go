@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 const (
@@ -165,7 +166,7 @@ func (c CA) Sign(csrDER []byte, id cluster.NodeID, name string, now time.Time) (
 	t := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: name},
 		NotBefore:             now.Add(-min(nodeBackdate, life)),
-		NotAfter:              earlier(now.Add(life), ca.NotAfter),
+		NotAfter:              lists.Earliest(now.Add(life), ca.NotAfter),
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		BasicConstraintsValid: true,
@@ -200,7 +201,7 @@ func (c CA) CrossSign(newPEM []byte, now time.Time) (crossPEM []byte, err error)
 	t := &x509.Certificate{
 		Subject:               fresh.Subject,
 		NotBefore:             now.Add(-nodeBackdate),
-		NotAfter:              earlier(fresh.NotAfter, old.NotAfter),
+		NotAfter:              lists.Earliest(fresh.NotAfter, old.NotAfter),
 		KeyUsage:              x509.KeyUsageCertSign,
 		BasicConstraintsValid: true,
 		IsCA:                  true,
@@ -241,13 +242,6 @@ func subject(c *x509.Certificate) (clusterID string, id cluster.NodeID, ok bool)
 		}
 	}
 	return "", "", false
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
 }
 
 func encodeCert(der []byte) []byte {

@@ -65,21 +65,22 @@ func (c *peerConn) Close() error {
 // handoff is a net.Listener for connections that were accepted and identified
 // elsewhere.
 type handoff struct {
-	addr   net.Addr
-	conns  chan net.Conn
-	closed chan struct{}
-	once   sync.Once
+	addr  net.Addr
+	conns chan net.Conn
+	open  context.Context // until Close
+	close context.CancelFunc
 }
 
 func newHandoff(addr net.Addr) *handoff {
-	return &handoff{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
+	open, stop := context.WithCancel(context.Background())
+	return &handoff{addr: addr, conns: make(chan net.Conn), open: open, close: stop}
 }
 
 // deliver waits until Accept returns c, and otherwise closes c.
 func (h *handoff) deliver(ctx context.Context, c net.Conn) {
 	select {
 	case h.conns <- c:
-	case <-h.closed:
+	case <-h.open.Done():
 		_ = c.Close()
 	case <-ctx.Done():
 		_ = c.Close()
@@ -90,13 +91,13 @@ func (h *handoff) Accept() (net.Conn, error) {
 	select {
 	case c := <-h.conns:
 		return c, nil
-	case <-h.closed:
+	case <-h.open.Done():
 		return nil, net.ErrClosed
 	}
 }
 
 func (h *handoff) Close() error {
-	h.once.Do(func() { close(h.closed) })
+	h.close()
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // The protocols of the port, as ALPN names them.
@@ -121,13 +122,8 @@ func (d dialer) judge(addr string, m *keyMaterial, chain []*x509.Certificate, g 
 	case verdictClock:
 		// The peer refuses this node's certificate by its own clock. It may also
 		// be invalid by the clock here.
-		bad := m.leaf
-		for _, c := range m.chain {
-			if g.clock().Before(c.NotBefore) || g.clock().After(c.NotAfter) {
-				bad = c
-				break
-			}
-		}
+		bad, _ := lists.Find(m.chain, func(c *x509.Certificate) bool { return g.clock().Before(c.NotBefore) || g.clock().After(c.NotAfter) })
+		bad = cmp.Or(bad, m.leaf)
 		return &ClockError{Addr: addr, Whose: nameOf(bad) + ", this node,", NotBefore: bad.NotBefore, NotAfter: bad.NotAfter, Here: now, There: g.clock()}
 	case verdictWrongCluster:
 		return &WrongClusterError{Addr: addr, Ours: d.ClusterID, Theirs: g.Cluster, Err: errors.New("it does not accept ours either")}

@@ -179,9 +179,9 @@ func newJoinServer() *grpc.Server {
 }
 
 // newClient makes a gRPC connection over dial, which returns identified
-// connections. translate changes the errors, see translateWith.
-func newClient(dial func(context.Context) (*peerConn, error), translate func(error) error, window int32) (*grpc.ClientConn, error) {
-	return grpc.NewClient("passthrough:///gatesync", append(translateWith(translate),
+// connections. translate changes the errors, see TranslatingDialOptions.
+func newClient(dial func(context.Context) (*peerConn, error), translate translator, window int32) (*grpc.ClientConn, error) {
+	return grpc.NewClient("passthrough:///gatesync", append(TranslatingDialOptions(translate),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			c, err := dial(ctx)
 			if err != nil {
@@ -221,7 +221,7 @@ func clientOver(ctx context.Context, c *peerConn, again func(context.Context) (*
 			return c, nil
 		}
 		return again(platform.With(ctx, host))
-	}, FromStatus, minWindow)
+	}, fromStatus, minWindow)
 	if err != nil {
 		_ = c.Close()
 		return nil, err

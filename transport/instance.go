@@ -2,9 +2,8 @@ package transport
 
 import (
 	"cmp"
-	"crypto/rand"
-	"encoding/hex"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -30,9 +29,7 @@ type Instance struct {
 
 // NewNonce returns the nonce for a new run.
 func NewNonce() string {
-	b := make([]byte, 8)
-	_, _ = rand.Read(b) // never fails (crypto/rand)
-	return hex.EncodeToString(b)
+	return cluster.NewNonce()[:16] // it must fit into a protocol name
 }
 
 const instancePrefix = "gatesync-instance/1:"
@@ -50,26 +47,20 @@ func (i Instance) alpn() string {
 // cannot be read, the caller counts as a node of the first incarnation without
 // further information.
 func parseInstance(protos []string) (i Instance) {
-	for _, p := range protos {
-		text, ok := strings.CutPrefix(p, instancePrefix)
-		if !ok {
-			continue
+	f := strings.Split(parseText(protos, instancePrefix, math.MaxInt), ".")
+	if len(f) != 5 {
+		return Instance{}
+	}
+	var err error
+	number := func(s string) (n uint64) {
+		if err == nil {
+			n, err = strconv.ParseUint(s, 10, 64)
 		}
-		f := strings.Split(text, ".")
-		if len(f) != 5 {
-			return Instance{}
-		}
-		var err error
-		number := func(s string) (n uint64) {
-			if err == nil {
-				n, err = strconv.ParseUint(s, 10, 64)
-			}
-			return n
-		}
-		i = Instance{Incarnation: cluster.Incarnation(number(f[0])), Start: number(f[1]), Nonce: f[2], Term: number(f[3]), Last: number(f[4])}
-		if err != nil {
-			return Instance{}
-		}
+		return n
+	}
+	i = Instance{Incarnation: cluster.Incarnation(number(f[0])), Start: number(f[1]), Nonce: f[2], Term: number(f[3]), Last: number(f[4])}
+	if err != nil {
+		return Instance{}
 	}
 	return i
 }

@@ -31,9 +31,6 @@ func DialJoin(ctx context.Context, addr string, tok Token) (*grpc.ClientConn, er
 
 func dialJoin(ctx context.Context, addr string, tok Token) (*peerConn, error) {
 	c, _, err := shakeAsJoiner(ctx, defaultHandshakeTimeout, addr, func(cs tls.ConnectionState) error {
-		if err := checkJoinProtocol(addr, cs); err != nil {
-			return err
-		}
 		return verifyFingerprint(addr, cs.PeerCertificates, tok.Fingerprint)
 	})
 	return c, err
@@ -44,7 +41,12 @@ func shakeAsJoiner(ctx context.Context, timeout time.Duration, addr string, veri
 	*peerConn, greeting, error,
 ) {
 	conf := clientConfig(protoJoin)
-	conf.VerifyConnection = verify
+	conf.VerifyConnection = func(cs tls.ConnectionState) error {
+		if cs.NegotiatedProtocol != protoJoin {
+			return &NotGatesyncError{Addr: addr, Err: errors.New("it speaks TLS, but not our protocol")}
+		}
+		return verify(cs)
+	}
 	c, g, err := shake(ctx, timeout, addr, "", conf)
 	if err != nil {
 		return nil, g, err
@@ -54,13 +56,6 @@ func shakeAsJoiner(ctx context.Context, timeout time.Duration, addr string, veri
 		return nil, g, err
 	}
 	return &peerConn{Conn: c}, g, nil
-}
-
-func checkJoinProtocol(addr string, cs tls.ConnectionState) error {
-	if cs.NegotiatedProtocol != protoJoin {
-		return &NotGatesyncError{Addr: addr, Err: errors.New("it speaks TLS, but not our protocol")}
-	}
-	return nil
 }
 
 // verifyFingerprint checks that a presented certificate has the fingerprint

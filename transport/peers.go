@@ -116,7 +116,7 @@ func (s *Server) openPeer(id cluster.NodeID) (*peerLink, error) {
 
 // translate adds the cause to the error of a call without a connection, because
 // gRPC keeps only its text.
-func (l *peerLink) translate(err error) error {
+func (l *peerLink) translate(_ context.Context, err error) error {
 	translated := FromStatus(err)
 	if status.Code(err) != codes.Unavailable {
 		return translated

@@ -16,24 +16,16 @@ import (
 // ids. The network address is looked up for each connection.
 type streamLayer struct {
 	*handoff
-	server *Server
-	open   *connset.Set    // sockets accepted: Raft's transport does not close them when it stops
-	ctx    context.Context // until Close: ends connection attempts, for Dial is not given a context
-	cancel context.CancelFunc
-}
-
-func newStreamLayer(s *Server) *streamLayer {
-	l := &streamLayer{handoff: newHandoff(idAddr(s.cfg.Self)), server: s, open: &connset.Set{}}
-	l.ctx, l.cancel = context.WithCancel(context.Background())
-	return l
+	server   *Server
+	accepted connset.Set // sockets accepted: Raft's transport does not close them when it stops
 }
 
 // Dial implements raft.StreamLayer.
 func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	if l.ctx.Err() != nil {
+	if l.open.Err() != nil {
 		return nil, ErrClosed
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, timeout)
+	ctx, cancel := context.WithTimeout(l.open, timeout) // Raft gives no context, so Close ends the attempt
 	defer cancel()
 	c, _, err := l.server.connect(ctx, cluster.NodeID(address), protoRaft)
 	if err != nil {
@@ -44,7 +36,7 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 
 // deliver passes an accepted connection to Raft.
 func (l *streamLayer) deliver(ctx context.Context, c *peerConn) {
-	if !c.addTo(l.open) {
+	if !c.addTo(&l.accepted) {
 		_ = c.Close()
 		return
 	}
@@ -53,9 +45,8 @@ func (l *streamLayer) deliver(ctx context.Context, c *peerConn) {
 
 // Close ends Accept and closes the accepted connections.
 func (l *streamLayer) Close() error {
-	l.cancel()
-	_ = l.handoff.Close()
-	l.open.Close()
+	l.close()
+	l.accepted.Close()
 	return nil
 }
 

@@ -137,9 +137,7 @@ type SecretCall func(conn *grpc.ClientConn, proof []byte) (token string, memberP
 // Redeem accepts any certificate, and returns the token only if the member proves that its
 // cluster has the secret. The token then names the CA.
 func (s Secret) Redeem(ctx context.Context, addr string, call SecretCall) (Token, error) {
-	pc, g, err := shakeAsJoiner(ctx, defaultHandshakeTimeout, addr, func(cs tls.ConnectionState) error {
-		return checkJoinProtocol(addr, cs)
-	})
+	pc, g, err := shakeAsJoiner(ctx, defaultHandshakeTimeout, addr, func(tls.ConnectionState) error { return nil })
 	if err != nil {
 		return Token{}, err
 	}

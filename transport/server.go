@@ -146,7 +146,7 @@ func Listen(cfg Config) (*Server, error) {
 		pending: &connset.Set{Max: cfg.MaxHandshakes}, joiners: &connset.Set{Max: cfg.MaxJoins, Spare: isJoining},
 	}
 	s.running, s.halt = context.WithCancel(context.Background())
-	s.raft = newStreamLayer(s)
+	s.raft = &streamLayer{handoff: newHandoff(idAddr(cfg.Self)), server: s}
 	s.peers = peers{open: s.openPeer, links: map[cluster.NodeID]*peerLink{}}
 	return s, nil
 }

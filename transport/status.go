@@ -174,20 +174,26 @@ func StatusServerOptions() []grpc.ServerOption {
 
 // StatusDialOptions make calls return errors from FromStatus. The connections of
 // this package use them.
-func StatusDialOptions() []grpc.DialOption { return translateWith(FromStatus) }
+func StatusDialOptions() []grpc.DialOption { return TranslatingDialOptions(fromStatus) }
 
-func translateWith(translate func(error) error) []grpc.DialOption {
+// translator turns the error of a call into the one that the caller gets.
+type translator = func(context.Context, error) error
+
+func fromStatus(_ context.Context, err error) error { return FromStatus(err) }
+
+// TranslatingDialOptions is like StatusDialOptions, for a client that explains errors further. translate must call FromStatus.
+func TranslatingDialOptions(translate translator) []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(newValidText())),
 		grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-			return translate(call(ctx, method, req, reply, cc, opts...))
+			return translate(ctx, call(ctx, method, req, reply, cc, opts...))
 		}),
 		grpc.WithChainStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 			cs, err := open(ctx, desc, cc, method, opts...)
 			if err != nil {
-				return nil, translate(err)
+				return nil, translate(ctx, err)
 			}
-			return translatedStream{cs, translate}, nil
+			return translatedStream{cs, func(err error) error { return translate(ctx, err) }}, nil
 		}),
 	}
 }

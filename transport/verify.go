@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // verifier finds out to which node a certificate belongs. Callers and servers are
@@ -50,7 +51,7 @@ func chainTo(presented, roots []*x509.Certificate, usage x509.ExtKeyUsage) ([]*x
 	at := presented[0].NotBefore
 	for _, c := range presented[1:] {
 		between.AddCert(c)
-		at = later(at, c.NotBefore)
+		at = lists.Latest(at, c.NotBefore)
 	}
 	err := errors.New("no CA to verify it with")
 	for _, root := range roots {
@@ -58,7 +59,7 @@ func chainTo(presented, roots []*x509.Certificate, usage x509.ExtKeyUsage) ([]*x
 		pool.AddCert(root)
 		var chains [][]*x509.Certificate
 		chains, err = presented[0].Verify(x509.VerifyOptions{
-			Roots: pool, Intermediates: between, CurrentTime: later(at, root.NotBefore),
+			Roots: pool, Intermediates: between, CurrentTime: lists.Latest(at, root.NotBefore),
 			KeyUsages: []x509.ExtKeyUsage{usage},
 		})
 		if err == nil {
@@ -84,11 +85,4 @@ func nameOf(c *x509.Certificate) string {
 		return c.Subject.CommonName + " (" + string(id) + ")"
 	}
 	return c.Subject.CommonName
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

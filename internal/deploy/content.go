@@ -3,6 +3,7 @@ package deploy
 import (
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -72,12 +73,9 @@ func (o Outcome) Content(log History, tree string) (Content, manifest.Revision) 
 
 // lastRelease returns the changes of the newest commit up to a revision that a command has made.
 func lastRelease(log History, tree string, upTo manifest.Revision) []manifest.Committed {
-	for _, c := range log.History(tree, upTo, maxReleaseSearch) {
-		if c.Origin.Kind == manifest.FromAPI && len(c.Changes) > 0 {
-			return c.Changes
-		}
-	}
-	return nil
+	isRelease := func(c manifest.Commit) bool { return c.Origin.Kind == manifest.FromAPI && len(c.Changes) > 0 }
+	c, _ := lists.Find(log.History(tree, upTo, maxReleaseSearch), isRelease)
+	return c.Changes
 }
 
 // has reports whether a change gives a path its entry of the content.

@@ -71,11 +71,8 @@ func (d *Deployer) Run(ctx context.Context) {
 		case d.gate().Deployment() != nil:
 			again, failures = time.After(pollInterval), 0
 		}
-		select {
-		case <-ctx.Done():
+		if !await.Next(ctx, d.wake, again) {
 			return
-		case <-d.wake:
-		case <-again:
 		}
 	}
 }

@@ -2,9 +2,9 @@ package gateway
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -113,15 +113,13 @@ func (p *Planner) Waits(t *Tree) (all Waits) {
 
 // others returns the open trees beside one.
 func (p *Planner) others(t *Tree) []*Tree {
-	return slices.DeleteFunc(slices.Clone(p.Trees), func(o *Tree) bool { return o.Name == t.Name })
+	return lists.Filter(p.Trees, func(o *Tree) bool { return o.Name != t.Name })
 }
 
 // Main returns the main tree, or nil while it is closed.
 func (p *Planner) Main() *Tree {
-	if i := slices.IndexFunc(p.Trees, (*Tree).isMain); i >= 0 {
-		return p.Trees[i]
-	}
-	return nil
+	main, _ := lists.Find(p.Trees, (*Tree).isMain)
+	return main
 }
 
 func (t *Tree) isMain() bool { return t.SharedWith == "" }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -78,10 +79,8 @@ func (all Waits) add(s Stage, more ...Wait) Waits {
 
 // At returns the first wait of a stage.
 func (all Waits) At(s Stage) Wait {
-	if i := slices.IndexFunc(all, func(w Wait) bool { return w.Stage == s }); i >= 0 {
-		return all[i]
-	}
-	return Wait{}
+	w, _ := lists.Find(all, func(w Wait) bool { return w.Stage == s })
+	return w
 }
 
 // Has reports whether revisions wait for one of some causes.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // This file decides when the writer of an edit in place has finished. The edits of all trees go on together.
@@ -30,9 +32,7 @@ type draft struct {
 func (p *Planner) draft() (d draft) {
 	for _, t := range p.Trees {
 		own := t.Disk.Draft
-		if own.Last.After(d.last) {
-			d.last = own.Last
-		}
+		d.last = lists.Latest(d.last, own.Last)
 		if own.Path == "" {
 			continue
 		}

@@ -2,6 +2,7 @@ package samedeletion
 
 import (
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -30,12 +31,7 @@ type announcedCopy struct {
 func copiesOf(tree string, members []member, shares cluster.Shares) (copies []announcedCopy) {
 	mounts := map[string]int{}
 	for _, m := range members {
-		var state *pb.TreeState
-		for _, t := range m.state.GetTrees() {
-			if t.GetName() == tree {
-				state = t
-			}
-		}
+		state := lists.Named(m.state.GetTrees(), tree)
 		_, opened := shares.Of(m.ID) // a node does not report a tree whose mount hangs at its start
 		if m.Witness || state == nil && m.state != nil && !opened {
 			continue

@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore"
 )
 
 const (
@@ -34,15 +35,10 @@ const (
 
 // Watcher announces the deletions that this node holds, and approves those that most nodes have made.
 type Watcher struct {
-	Self  cluster.NodeID
-	Trees *trees.Set
-	Peers *peers.Heartbeats
-	Log   interface {
-		Members() []cluster.Member
-		Shares(tree string) cluster.Shares
-		View(tree string) (manifest.View, bool)
-		CaughtUp() bool
-	}
+	Self   cluster.NodeID
+	Trees  *trees.Set
+	Peers  *peers.Heartbeats
+	Log    *raftstore.Store
 	Dial   peers.Dialer
 	Logger *slog.Logger
 

@@ -23,14 +23,6 @@ const (
 	returnTimeout = 10 * time.Minute
 )
 
-// Mover is the part of a relocate.Mover that a Guard uses.
-type Mover interface {
-	State() relocate.State
-	Keep(ctx context.Context, dir string) (relocate.Result, error)
-	Move(ctx context.Context, o relocate.Options) (relocate.Result, error)
-	Collect(ctx context.Context, dir string) (relocate.Result, error)
-}
-
 // TreeFacts is what the node knows about a tree without touching its directory.
 type TreeFacts struct {
 	Revision  manifest.Revision  // of the cluster, so other trees change it too
@@ -60,7 +52,7 @@ type Status struct {
 type Owner interface {
 	Settings() config.Tree
 	// Mover returns nil until the tree was opened.
-	Mover() Mover
+	Mover() *relocate.Mover
 	Facts() TreeFacts
 }
 

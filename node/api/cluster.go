@@ -24,23 +24,13 @@ import (
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
 // clusterLog has the methods of the log that the service uses.
 type clusterLog interface {
-	Members() []cluster.Member
-	Leader() (cluster.NodeID, bool)
-	Do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, error)
-	Cluster() (id string, caCert, caKey []byte)
-	Authorities() machine.Authorities
-	Trees() []machine.TreeInfo
-	Watch() (ch <-chan struct{}, stop func())
-	Format() uint32
+	commonLog
 	ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error)
-	View(tree string) (manifest.View, bool)
-	Barrier(ctx context.Context) error
 	Promote(ctx context.Context, id cluster.NodeID) error
 	Demote(ctx context.Context, id cluster.NodeID) error
 	TransferTo(ctx context.Context, id cluster.NodeID) error
@@ -94,9 +84,6 @@ func (s *clusterService) Hello(ctx context.Context, req *pb.HelloRequest) (*pb.H
 
 // HeldDeletions sends the deletions that this node announces.
 func (s *clusterService) HeldDeletions(req *pb.HeldDeletionsRequest, stream grpc.ServerStreamingServer[pb.HeldDeletionsResponse]) error {
-	if _, err := s.caller(stream.Context()); err != nil {
-		return err
-	}
 	if s.cfg.Deletions == nil {
 		return s.UnimplementedClusterServer.HeldDeletions(req, stream)
 	}
@@ -130,7 +117,7 @@ func (s *clusterService) Propose(ctx context.Context, req *pb.ProposeRequest) (*
 func (s *clusterService) apply(ctx context.Context, cmd *pb.Command) (*pb.ProposeResponse, error) {
 	out, index, err := s.cfg.Log.ApplyLocal(ctx, cmd)
 	if errors.As(err, new(*raftstore.TooLargeError)) {
-		return nil, status.Error(codes.InvalidArgument, err.Error())
+		return nil, invalid("%v", err)
 	}
 	if err != nil {
 		return nil, err
@@ -145,7 +132,7 @@ func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 	switch {
 	case cmd.GetFormat() == 0 || cmd.GetFormat() > logformat.Max || cmd.GetDo() == nil:
 		// Every machine would refuse the command, so it does not get into the log.
-		return status.Errorf(codes.InvalidArgument, "%s proposes a command of format %d that this version does not know", caller, cmd.GetFormat())
+		return invalid("%s proposes a command of format %d that this version does not know", caller, cmd.GetFormat())
 	case cmd.GetPropose() != nil:
 		author = cmd.GetPropose().GetId().GetNode()
 	case cmd.GetPutMember() != nil:
@@ -153,17 +140,17 @@ func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 	case cmd.GetPutSighting() != nil:
 		author = cmd.GetPutSighting().GetNode()
 	case cmd.GetInitCluster() != nil:
-		return status.Error(codes.InvalidArgument, "a cluster can be initialized only once")
+		return invalid("a cluster can be initialized only once")
 	case cmd.GetBeginIncarnation() != nil:
-		return status.Error(codes.InvalidArgument, "only recover or restore-cluster can start a new incarnation of the cluster")
+		return invalid("only recover or restore-cluster can start a new incarnation of the cluster")
 	case cmd.GetSetFormat() != nil, cmd.GetUseAuthority() != nil, cmd.GetPutSteward() != nil, cmd.GetAssignTarget() != nil,
 		cmd.GetForgetMember() != nil:
-		return status.Error(codes.PermissionDenied, "only the leader may propose that")
+		return denied("only the leader may propose that")
 	default:
 		return nil
 	}
 	if author != string(caller) {
-		return status.Errorf(codes.PermissionDenied, "%s proposes in the name of %q", caller, author)
+		return denied("%s proposes in the name of %q", caller, author)
 	}
 	return nil
 }

@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -134,7 +131,7 @@ func (s *localService) preview(
 ) (*pb.ResolveResponse, error) {
 	if !s.cfg.Idle {
 		if err := notice(ctx, list); err != nil {
-			return nil, status.Error(codes.FailedPrecondition, err.Error())
+			return nil, refused("%v", err)
 		}
 	}
 	res := &pb.ResolveResponse{Hints: s.pathHints(ctx, list, d.paths)}
@@ -214,5 +211,5 @@ func (s *localService) checkHeldContent(ctx context.Context, d manifest.Digest) 
 			}
 		}
 	}
-	return cmp.Or(failed, status.Error(codes.NotFound, "the node has not read this edit yet, or does not hold it any more"))
+	return cmp.Or(failed, notFound("the node has not read this edit yet, or does not hold it any more"))
 }

@@ -10,6 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/policy/rules"
@@ -48,10 +50,10 @@ func (s *localService) BeginDeployment(ctx context.Context, req *pb.BeginDeploym
 // deploymentProposal checks the header of a deployment, and returns a proposal without changes.
 func (s *localService) deploymentProposal(ctx context.Context, h *pb.ProposalHeader) (*proposal, error) {
 	if h.GetTimeoutNs() <= 0 {
-		return nil, badProposal("a deployment needs a timeout")
+		return nil, invalid("a deployment needs a timeout")
 	}
 	if err := machine.CheckMessage(h.GetMessage()); err != nil {
-		return nil, badProposal("%v", err)
+		return nil, invalid("%v", err)
 	}
 	open, err := s.cfg.Trees.Ready(ctx, []string{h.GetTree()})
 	if err != nil {
@@ -114,7 +116,7 @@ func (s *localService) CommitDeployment(ctx context.Context, req *pb.CommitDeplo
 // CommitGuardedDeployment implements pb.LocalServer.
 func (s *localService) CommitGuardedDeployment(ctx context.Context, req *pb.CommitDeploymentRequest) (*pb.CommitDeploymentResponse, error) {
 	if s.cfg.Rules == nil {
-		return nil, badProposal("this node does not know the limits of its guard")
+		return nil, invalid("this node does not know the limits of its guard")
 	}
 	return s.finishDeployment(ctx, req, true)
 }
@@ -122,12 +124,8 @@ func (s *localService) CommitGuardedDeployment(ctx context.Context, req *pb.Comm
 // deleteLimit returns the limit that the guard of a tree has now. It can change while the tree is open.
 func (s *localService) deleteLimit(tree string) *manifest.DeleteLimit {
 	cfg := rules.Effective(s.cfg.Rules.Settings(), s.cfg.Rules.Log.Rules())
-	limit := &cfg.Guard.MaxDelete
-	for _, t := range cfg.Trees {
-		if t.Name == tree {
-			limit = cmp.Or(t.MaxDelete, limit)
-		}
-	}
+	t, _ := lists.Find(cfg.Trees, func(t config.Tree) bool { return t.Name == tree })
+	limit := cmp.Or(t.MaxDelete, &cfg.Guard.MaxDelete)
 	return new(cmp.Or(manifest.DeleteLimit(*limit), manifest.DefaultDeleteLimit()))
 }
 

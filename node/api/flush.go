@@ -107,9 +107,6 @@ func (s *localService) Flush(ctx context.Context, req *pb.FlushRequest) (*pb.Flu
 
 // Flush answers when the edits that wait on this node are committed.
 func (s *clusterService) Flush(ctx context.Context, req *pb.FlushRequest) (*pb.FlushResponse, error) {
-	if _, err := s.caller(ctx); err != nil {
-		return nil, err
-	}
 	if s.cfg.OpenTrees == nil {
 		return s.UnimplementedClusterServer.Flush(ctx, req)
 	}

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/await"
@@ -52,7 +50,7 @@ func (s *localService) Held(ctx context.Context, req *pb.HeldRequest) (*pb.HeldR
 		}
 	}
 	if len(res.Items) == 0 && unknown != nil {
-		return nil, status.Error(codes.FailedPrecondition, unknown.Error())
+		return nil, refused("%v", unknown)
 	}
 	return res, nil
 }
@@ -89,7 +87,7 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 	action, dryRun := strings.CutPrefix(req.GetAction(), repair.Preview)
 	verb, ok := map[string]loop.Verb{"approve": loop.Approve, "restore": loop.Restore, "retry": loop.Retry}[action]
 	if !ok {
-		return nil, status.Errorf(codes.InvalidArgument, "unknown word %q", req.GetAction())
+		return nil, invalid("unknown word %q", req.GetAction())
 	}
 	paths, err := parsePaths(req.GetPaths())
 	if err != nil {
@@ -158,10 +156,10 @@ func (s *localService) decide(
 	case r.ruled > 0 || retryAll:
 		return &pb.ResolveResponse{Resolved: uint64(r.ruled), Failed: r.failed, Again: again, Hints: hints}, nil
 	case len(r.failed) > 0:
-		return nil, status.Errorf(codes.FailedPrecondition, "nothing was done: %s", strings.Join(r.failed, "; "))
+		return nil, refused("nothing was done: %s", strings.Join(r.failed, "; "))
 	}
 	if why := decisionObstacle(ctx, trees, verb, paths); why != "" {
-		return nil, status.Errorf(codes.FailedPrecondition, "nothing was done, because %s", why)
+		return nil, refused("nothing was done, because %s", why)
 	}
 	return &pb.ResolveResponse{Again: again, Note: s.nothingHeld(tree, paths), Hints: hints}, nil
 }
@@ -267,7 +265,7 @@ func (s *localService) Conflicts(ctx context.Context, req *pb.ConflictsRequest) 
 			case "drop":
 				err = t.Syncer.Worktree().DropConflict(c.ID)
 			default:
-				err = status.Errorf(codes.InvalidArgument, "unknown word %q", req.GetAction())
+				err = invalid("unknown word %q", req.GetAction())
 			}
 			if err != nil {
 				return nil, err
@@ -280,10 +278,10 @@ func (s *localService) Conflicts(ctx context.Context, req *pb.ConflictsRequest) 
 		}
 	}
 	if missing != nil && (len(wanted) > 0 || len(res.Conflicts) == 0) {
-		return res, status.Error(codes.FailedPrecondition, missing.Error())
+		return res, refused("%v", missing)
 	}
 	for id := range wanted {
-		return res, status.Errorf(codes.NotFound, "%q: %v", id, worktree.ErrNoConflict)
+		return res, notFound("%q: %v", id, worktree.ErrNoConflict)
 	}
 	return res, nil
 }
@@ -305,7 +303,7 @@ func (s *localService) openContent(ctx context.Context, req *pb.ContentRequest) 
 	if req.GetConflict() == "" {
 		d, err := manifest.DigestFromBytes(req.GetDigest())
 		if err != nil {
-			return nil, status.Error(codes.InvalidArgument, err.Error())
+			return nil, invalid("%v", err)
 		}
 		if req.GetHeld() {
 			if err := s.checkHeldContent(ctx, d); err != nil {
@@ -322,7 +320,7 @@ func (s *localService) openContent(ctx context.Context, req *pb.ContentRequest) 
 		}
 	}
 	if missing != nil {
-		return nil, status.Error(codes.FailedPrecondition, missing.Error())
+		return nil, refused("%v", missing)
 	}
-	return nil, status.Errorf(codes.NotFound, "%q: %v", req.GetConflict(), worktree.ErrNoConflict)
+	return nil, notFound("%q: %v", req.GetConflict(), worktree.ErrNoConflict)
 }

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/history"
@@ -53,7 +51,7 @@ func parsePaths(in [][]byte) ([]manifest.Path, error) {
 	for i, b := range in {
 		p, err := manifest.ParsePath(string(b))
 		if err != nil {
-			return nil, status.Error(codes.InvalidArgument, err.Error())
+			return nil, invalid("%v", err)
 		}
 		paths[i] = p
 	}
@@ -66,7 +64,7 @@ func (s *localService) Locate(ctx context.Context, req *pb.LocateRequest) (*pb.L
 	res := &pb.LocateResponse{Tree: req.GetTree(), Newest: uint64(log.Revision()), Oldest: uint64(max(log.Oldest(), 2) - 1)}
 	for _, typed := range req.GetPaths() {
 		if len(typed) == 0 {
-			return nil, status.Error(codes.InvalidArgument, "a path is empty: name a file or a folder")
+			return nil, invalid("a path is empty: name a file or a folder")
 		}
 		tree, p, err := s.pathIn(ctx, res.GetTree(), string(typed))
 		if err != nil {
@@ -76,7 +74,7 @@ func (s *localService) Locate(ctx context.Context, req *pb.LocateRequest) (*pb.L
 		if p != "" {
 			res.Paths = append(res.Paths, []byte(p))
 		} else if len(req.GetPaths()) > 1 {
-			return nil, status.Errorf(codes.InvalidArgument, "%s is the whole tree %s: name no other path", cluster.PlainText(string(typed), 4096), tree)
+			return nil, invalid("%s is the whole tree %s: name no other path", cluster.PlainText(string(typed), 4096), tree)
 		}
 	}
 	if all := log.Trees(); res.GetTree() == "" && len(all) == 1 {
@@ -97,7 +95,7 @@ func (s *localService) revisionOf(req *pb.LocateRequest) (manifest.Revision, err
 	rev := manifest.Revision(req.GetRevision())
 	switch {
 	case rev > newest:
-		return 0, status.Errorf(codes.NotFound, "this node does not know revision %d: its newest is %d", rev, newest)
+		return 0, notFound("this node does not know revision %d: its newest is %d", rev, newest)
 	case rev != 0:
 		return rev, nil
 	case req.GetTimeNs() == 0:
@@ -109,10 +107,10 @@ func (s *localService) revisionOf(req *pb.LocateRequest) (manifest.Revision, err
 		return rev, nil
 	}
 	if len(commits) == 0 {
-		return 0, status.Error(codes.NotFound, "the history has no revision")
+		return 0, notFound("the history has no revision")
 	}
 	oldest := commits[len(commits)-1]
-	return 0, status.Errorf(codes.NotFound, "the history does not reach back to %s: the oldest available revision is %d, of %s",
+	return 0, notFound("the history does not reach back to %s: the oldest available revision is %d, of %s",
 		asked.Format(time.DateTime), oldest.Revision, time.Unix(0, oldest.Time).Format(time.DateTime))
 }
 
@@ -122,7 +120,7 @@ func (s *localService) FetchContent(ctx context.Context, req *pb.FetchContentReq
 	for _, b := range req.GetBlobs() {
 		d, err := manifest.DigestFromBytes(b.GetDigest())
 		if err != nil {
-			return nil, status.Error(codes.InvalidArgument, err.Error())
+			return nil, invalid("%v", err)
 		}
 		s.cfg.Blobs.Touch(d) // keeps it for the call that will read it
 		if !s.cfg.Blobs.Has(d) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/connset"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -32,13 +33,10 @@ const joinTimeout = 10 * time.Second
 // joinLog has the methods of the log that the service uses.
 type joinLog interface {
 	Do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, error)
-	Barrier(ctx context.Context) error
-	CheckToken(id string, secretDigest []byte, node string) error
+	joinInfoLog
 	Cluster() (id string, caCert, caKey []byte)
-	Trees() []machine.TreeInfo
 	Incarnation() cluster.Incarnation
 	Format() uint32
-	Members() []cluster.Member
 }
 
 // JoinConfig holds the dependencies of the service for joining nodes.
@@ -132,10 +130,10 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 	case len(caKey) > 0 && len(req.GetCsrDer()) > 0:
 		certPEM, caPEM, err = s.cfg.Signer.Admit(cluster.NodeID(req.GetNodeId()), member.GetName(), req.GetCsrDer())
 		if err != nil {
-			return nil, status.Errorf(codes.InvalidArgument, "the joiner's key cannot be signed: %v", err)
+			return nil, invalid("the joiner's key cannot be signed: %v", err)
 		}
 	case len(caKey) == 0 && len(req.GetCsrDer()) > 0:
-		return nil, status.Error(codes.FailedPrecondition, "this cluster uses certificates of its own PKI: bring this node's with --tls-ca, --tls-cert and --tls-key")
+		return nil, refused("this cluster uses certificates of its own PKI: bring this node's with --tls-ca, --tls-cert and --tls-key")
 	}
 	out, err := s.cfg.Log.Do(ctx, &pb.Command{Do: &pb.Command_UseToken{UseToken: &pb.UseToken{
 		Id: req.GetTokenId(), SecretDigest: transport.SecretDigest(req.GetSecret()), Member: member, Predecessor: replaced,
@@ -153,7 +151,7 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 	case isCode(err, machine.CodePlaceTaken):
 		return nil, status.Error(codes.Unavailable, err.Error())
 	case err != nil:
-		return nil, status.Error(codes.PermissionDenied, tokenAdvice(err))
+		return nil, denied("%s", tokenAdvice(err))
 	}
 	res := &pb.JoinResponse{
 		Incarnation: uint64(s.cfg.Log.Incarnation()),
@@ -180,14 +178,14 @@ func (s *joinServer) admittedBefore(ctx context.Context, req *pb.JoinRequest, na
 		return false, err
 	}
 	if err := s.cfg.Log.CheckToken(req.GetTokenId(), transport.SecretDigest(req.GetSecret()), req.GetNodeId()); err != nil {
-		return false, status.Error(codes.PermissionDenied, tokenAdvice(err))
+		return false, denied("%s", tokenAdvice(err))
 	}
-	m, ok := memberByID(s.cfg.Log.Members(), req.GetNodeId())
+	m, ok := cluster.Find(s.cfg.Log.Members(), cluster.NodeID(req.GetNodeId()))
 	if !ok {
 		return false, cluster.ErrNotMember
 	}
 	if len(req.GetCsrDer()) == 0 || m.Name != name { // plausible has compared the key with the id
-		return false, status.Errorf(codes.PermissionDenied,
+		return false, denied(
 			"an earlier join has made this node the member %s: run `gatesync remove %[1]s` on a member, then join with a new token", m.Name)
 	}
 	return m.Role == cluster.Follower, nil
@@ -199,35 +197,32 @@ func (s *joinServer) follower(req *pb.JoinRequest) bool {
 	if s.cfg.Log.Format() < machine.FollowersFormat {
 		return false
 	}
-	raft := 0
-	for _, m := range s.cfg.Log.Members() {
-		if m.Role != cluster.Follower && string(m.ID) != req.GetNodeId() && (s.cfg.HoldsSeat == nil || s.cfg.HoldsSeat(m)) {
-			raft++
-		}
-	}
+	seated := lists.Filter(s.cfg.Log.Members(), func(m cluster.Member) bool {
+		return m.Role != cluster.Follower && string(m.ID) != req.GetNodeId() && (s.cfg.HoldsSeat == nil || s.cfg.HoldsSeat(m))
+	})
 	most := s.cfg.MembersMax()
-	return req.GetFollower() || most > 0 && raft >= most
+	return req.GetFollower() || most > 0 && len(seated) >= most
 }
 
 // plausible checks the joiner's words on their own.
 func (s *joinServer) plausible(req *pb.JoinRequest) error {
-	bad := func(format string, args ...any) error { return status.Errorf(codes.InvalidArgument, format, args...) }
 	switch {
 	case req.GetFormat() < s.cfg.Log.Format():
-		return bad("the joining gatesync %s is too old for this cluster, whose log is of format %d: it knows formats up to %d: install the version that the members run; the token is still good",
+		return invalid("the joining gatesync %s is too old for this cluster, whose log is of format %d: it knows formats up to %d: "+
+			"install the version that the members run; the token is still good",
 			req.GetVersion(), s.cfg.Log.Format(), req.GetFormat())
 	case req.GetFollower() && s.cfg.Log.Format() < machine.FollowersFormat:
-		return status.Errorf(codes.FailedPrecondition, "the cluster's log is of format %d, observers need format %d: "+
+		return refused("the cluster's log is of format %d, observers need format %d: "+
 			"it is used as soon as every member runs this version of gatesync (`gatesync status` names those that do not); "+
 			"the token is still good", s.cfg.Log.Format(), machine.FollowersFormat)
 	case !cluster.IsNodeID(req.GetNodeId()):
-		return bad("%q is not a node id", req.GetNodeId())
+		return invalid("%q is not a node id", req.GetNodeId())
 	case !cluster.IsName(req.GetName()):
-		return bad("%q is not a node name", req.GetName())
+		return invalid("%q is not a node name", req.GetName())
 	case len(req.GetStore()) == 0 || len(req.GetStore()) > 64:
-		return bad("%q is not the id of a blob store", req.GetStore())
+		return invalid("%q is not the id of a blob store", req.GetStore())
 	case len(req.GetAddress()) > cluster.MaxAddress:
-		return bad("an address of %d bytes", len(req.GetAddress()))
+		return invalid("an address of %d bytes", len(req.GetAddress()))
 	}
 	// A token admits the node that used it a second time, because the node may not have
 	// received the first answer. The id of that node comes from its key. So a stranger who
@@ -235,15 +230,16 @@ func (s *joinServer) plausible(req *pb.JoinRequest) error {
 	if len(req.GetCsrDer()) > 0 {
 		id, err := transport.IDOfKey(req.GetCsrDer())
 		if err != nil {
-			return bad("%v", err)
+			return invalid("%v", err)
 		}
 		if string(id) != req.GetNodeId() {
-			return bad("the joining gatesync %s chose an id (%s) that is not its key's: install the version that the members run, and join again; the token is still good", cluster.Excerpt(req.GetVersion()), req.GetNodeId())
+			return invalid("the joining gatesync %s chose an id (%s) that is not its key's: install the version that the members run, and "+
+				"join again; the token is still good", cluster.Excerpt(req.GetVersion()), req.GetNodeId())
 		}
 	}
 	here, there := s.cfg.Now(), time.Unix(0, req.GetClockNs())
 	if off := there.Sub(here).Abs(); off > maxClockSkew {
-		return status.Errorf(codes.FailedPrecondition,
+		return refused(
 			"the joining node's clock says %s, this member's clock says %s: they differ by %s, at most %s is allowed. Set both right (NTP), then join again; the token is still good",
 			there.UTC().Format(time.RFC3339), here.UTC().Format(time.RFC3339), off.Round(time.Second), maxClockSkew)
 	}
@@ -254,7 +250,7 @@ func (s *joinServer) plausible(req *pb.JoinRequest) error {
 func (s *joinServer) fits(req *pb.JoinRequest, clusterID string) error {
 	for _, c := range req.GetRootClusters() {
 		if c != clusterID {
-			return status.Errorf(codes.FailedPrecondition,
+			return refused(
 				"a tree's directory on the joining node belongs to cluster %s, this is cluster %s: choose another directory, or remove the .gatesync directory in it if that cluster does not use it any more", c, clusterID)
 		}
 	}
@@ -294,13 +290,10 @@ func isCode(err error, code machine.Code) bool {
 // of the log that it understands. The addresses can still include a member that the joiner has just
 // replaced. It gets the log's format, because the joiner would take it for an old release otherwise.
 func (s *joinServer) knownMembers() []*pb.Member {
-	formats := map[cluster.NodeID]uint32{}
-	for _, m := range s.cfg.Log.Members() {
-		formats[m.ID] = m.Format
-	}
-	known := s.cfg.Addresses()
+	known, logged := s.cfg.Addresses(), s.cfg.Log.Members()
 	for i := range known {
-		known[i].Format = max(formats[known[i].ID], s.cfg.Log.Format())
+		m, _ := cluster.Find(logged, known[i].ID)
+		known[i].Format = max(m.Format, s.cfg.Log.Format())
 	}
 	return peers.ToMessages(known)
 }

@@ -4,11 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
@@ -30,6 +29,8 @@ type JoinInfoConfig struct {
 	// CurrentTrees replaces Trees, for a node whose trees change. It may be nil.
 	CurrentTrees func() []config.Tree
 	Refusals     *transport.Refusals
+	Gateway      func(tree string) (kind string)                        // may be nil
+	Listing      func(tree string, after manifest.Path) *pb.TreeListing // for a dry run; may be nil
 }
 
 // joinInfoServer describes the cluster to nodes that have a token. A caller without a
@@ -51,7 +52,7 @@ func (s *joinInfoServer) Describe(ctx context.Context, req *pb.DescribeRequest) 
 	if csr := req.GetCsrDer(); len(csr) > 0 {
 		id, err := transport.IDOfKey(csr)
 		if err != nil {
-			return nil, status.Error(codes.InvalidArgument, err.Error())
+			return nil, invalid("%v", err)
 		}
 		node = string(id)
 	}
@@ -60,18 +61,20 @@ func (s *joinInfoServer) Describe(ctx context.Context, req *pb.DescribeRequest) 
 		return nil, fmt.Errorf("this member cannot check the token now; try again in a moment: %w", cluster.ErrNoQuorum)
 	}
 	if err := s.cfg.Log.CheckToken(req.GetTokenId(), transport.SecretDigest(req.GetSecret()), node); err != nil {
-		return nil, status.Error(codes.PermissionDenied, tokenAdvice(err))
+		return nil, denied("%s", tokenAdvice(err))
 	}
 	if err := s.cfg.Ready(ctx); err != nil {
 		return nil, fmt.Errorf("this member has not read the cluster's log yet; try again in a moment: %w", cluster.ErrNoQuorum)
 	}
 	res := &pb.DescribeResponse{}
+	if s.cfg.Listing != nil {
+		res.Listing = s.cfg.Listing(req.GetListTree(), manifest.Path(req.GetListAfter()))
+	}
 	for _, known := range s.cfg.Log.Trees() {
-		tree := &pb.DescribedTree{Name: known.Name}
-		for _, t := range currentTrees(s.cfg.Trees, s.cfg.CurrentTrees) {
-			if t.Name == known.Name {
-				tree.Path = t.Path
-			}
+		own, _ := lists.Find(currentTrees(s.cfg.Trees, s.cfg.CurrentTrees), func(t config.Tree) bool { return t.Name == known.Name })
+		tree := &pb.DescribedTree{Name: known.Name, Path: own.Path}
+		if s.cfg.Gateway != nil {
+			tree.Gateway = s.cfg.Gateway(known.Name)
 		}
 		res.Trees = append(res.Trees, tree)
 	}

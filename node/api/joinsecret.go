@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -69,7 +66,7 @@ func (s *joinSecretServer) RedeemSecret(ctx context.Context, req *pb.RedeemSecre
 		return nil, err
 	}
 	if err := machine.OutcomeErr(out); err != nil {
-		return nil, status.Error(codes.PermissionDenied, err.Error())
+		return nil, denied("%v", err)
 	}
 	return &pb.RedeemSecretResponse{Token: tok.String(), Proof: v.Vouch(binding, tok.String())}, nil
 }
@@ -81,7 +78,7 @@ func (s *joinSecretServer) verifierOf(binding, proof []byte) (v transport.Secret
 	case s.log.Format() < machine.UnattendedFormat:
 		return v, errSecretFormat()
 	case len(all) == 0:
-		return v, status.Error(codes.PermissionDenied, "this cluster has no secret: set it with `gatesync secret rotate` on a member")
+		return v, denied("this cluster has no secret: set it with `gatesync secret rotate` on a member")
 	}
 	var found *pb.StoredSecret
 	for _, stored := range slices.Backward(all) {
@@ -91,7 +88,7 @@ func (s *joinSecretServer) verifierOf(binding, proof []byte) (v transport.Secret
 		}
 	}
 	if err := machine.SecretErr(found, time.Now().UnixNano()); err != nil {
-		return transport.SecretVerifier{}, status.Error(codes.PermissionDenied, err.Error())
+		return transport.SecretVerifier{}, denied("%v", err)
 	}
 	return v, nil
 }

@@ -111,9 +111,7 @@ func (s *localService) leave(ctx context.Context, force bool) error {
 		return err
 	}
 	l.departing.Store(true)
-	announcing, cancel := context.WithTimeout(ctx, departInterval) // silent members do not delay this for long
-	s.cfg.Peers.Refresh(announcing)
-	cancel()
+	s.cfg.Peers.RefreshWithin(ctx, departInterval)
 	req := &pb.DepartRequest{}
 	if err := s.depart(ctx, req); err != nil {
 		return err

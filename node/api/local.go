@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,23 +30,30 @@ import (
 
 // localLog has the methods of the log that the service uses.
 type localLog interface {
-	Members() []cluster.Member
-	Leader() (cluster.NodeID, bool)
-	Do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, error)
+	commonLog
+	export.Log
 	Revision() manifest.Revision
 	CaughtUp() bool
 	Quorum() bool
-	Watch() (ch <-chan struct{}, stop func())
-	Cluster() (id string, caCert, caKey []byte)
-	Authorities() machine.Authorities
-	Barrier(ctx context.Context) error
 	Tokens() []machine.Token
 	RevocationKnown() bool
 	RolloutsKnown() bool
-	Format() uint32
-	export.Log
 	History(tree string, from manifest.Revision, limit int) []manifest.Commit
 	Freeze() *machine.Frozen
+}
+
+// commonLog has the methods of the log that serve both commands and other members.
+type commonLog interface {
+	machine.Log
+	Members() []cluster.Member
+	Leader() (cluster.NodeID, bool)
+	Cluster() (id string, caCert, caKey []byte)
+	Authorities() machine.Authorities
+	Trees() []machine.TreeInfo
+	View(tree string) (manifest.View, bool)
+	Watch() (ch <-chan struct{}, stop func())
+	Format() uint32
+	Barrier(ctx context.Context) error
 }
 
 // LocalConfig holds the dependencies of the service for local commands.
@@ -133,17 +141,12 @@ func (s *localService) Status(ctx context.Context, req *pb.StatusRequest) (*pb.S
 const commandTimeout = 10 * time.Second
 
 func (s *localService) do(ctx context.Context, cmd *pb.Command) error {
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
-	defer cancel()
-	return s.explain(outcomeErr(s.cfg.Log.Do(ctx, cmd)))
+	return s.explain(machine.Commit(ctx, s.cfg.Log, commandTimeout, cmd))
 }
 
 // outcomeErr returns why a command was not committed, or was refused.
 func outcomeErr(out *pb.Outcome, err error) error {
-	if err != nil {
-		return err
-	}
-	return machine.OutcomeErr(out)
+	return cmp.Or(err, machine.OutcomeErr(out))
 }
 
 // explain turns a time-out without a quorum into the reason for it.

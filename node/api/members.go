@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -98,15 +100,12 @@ func (s *localService) TransferLeader(ctx context.Context, req *pb.TransferLeade
 	for {
 		now, ok := s.cfg.Log.Leader()
 		if ok && (now == to || to == "" && now != old) {
-			if m, ok := memberByID(s.cfg.Log.Members(), string(now)); ok {
+			if m, ok := cluster.Find(s.cfg.Log.Members(), now); ok {
 				return &pb.TransferLeaderResponse{Id: string(now), Name: m.Name}, nil
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !await.Next(ctx, ch, time.After(50*time.Millisecond)) {
 			return nil, s.explain(ctx.Err())
-		case <-ch:
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }
@@ -120,22 +119,14 @@ func (s *localService) memberCalled(ctx context.Context, node string) (cluster.M
 			return cluster.Member{}, err
 		}
 	}
-	members := s.cfg.Log.Members()
-	if i := slices.IndexFunc(members, called); i >= 0 {
-		return members[i], nil
+	if m, ok := lists.Find(s.cfg.Log.Members(), called); ok {
+		return m, nil
 	}
 	return cluster.Member{}, s.noMember(node)
 }
 
-func memberByID(members []cluster.Member, id string) (cluster.Member, bool) {
-	if i := slices.IndexFunc(members, func(m cluster.Member) bool { return string(m.ID) == id }); i >= 0 {
-		return members[i], true
-	}
-	return cluster.Member{}, false
-}
-
 func (s *localService) noMember(called string) error {
-	return status.Errorf(codes.NotFound, "no member is called %q (any more): see `gatesync members`. A node that has left or was "+
+	return notFound("no member is called %q (any more): see `gatesync members`. A node that has left or was "+
 		"forgotten can return with its data directory; `gatesync rotate-ca` prevents that", called)
 }
 

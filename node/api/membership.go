@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -53,7 +54,7 @@ func (s *clusterService) mayRemove(ctx context.Context, req *pb.RemoveMemberRequ
 	}
 	id := cluster.NodeID(req.GetId())
 	if all := s.cfg.Log.Members(); len(all) == 1 && all[0].ID == id {
-		return nil, status.Error(codes.FailedPrecondition, "it is the only member: stop its daemon and remove its data directory instead")
+		return nil, refused("it is the only member: stop its daemon and remove its data directory instead")
 	}
 	err = s.soon(ctx, func(now []leader.Standing) error { all = now; return mayLeave(now, id, req.GetForce()) })
 	return all, err
@@ -184,25 +185,13 @@ func (s *clusterService) soon(ctx context.Context, may func([]leader.Standing) e
 	}
 }
 
-func refused(format string, args ...any) error {
-	return status.Errorf(codes.FailedPrecondition, format, args...)
-}
-
 // standingOf finds a member and the voters that are not it.
 func standingOf(all []leader.Standing, id cluster.NodeID) (m leader.Standing, others []leader.Standing, err error) {
-	found := false
-	for _, s := range all {
-		switch {
-		case s.ID == id:
-			m, found = s, true
-		case s.Role == cluster.Voter:
-			others = append(others, s)
-		}
-	}
+	m, found := lists.Find(all, func(s leader.Standing) bool { return s.ID == id })
 	if !found {
-		err = status.Errorf(codes.NotFound, "%s is not a member", id)
+		err = notFound("%s is not a member", id)
 	}
-	return m, others, err
+	return m, lists.Filter(all, func(s leader.Standing) bool { return s.ID != id && s.Votes() }), err
 }
 
 // mayLeave refuses to take a member or its vote away if the remaining voters would be no

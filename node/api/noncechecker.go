@@ -42,9 +42,6 @@ var noncePattern = regexp.MustCompile(`^doctor-[0-9a-f]{16}$`)
 
 // Sees reports whether a name exists in this node's tree.
 func (s *clusterService) Sees(ctx context.Context, req *pb.SeesRequest) (*pb.SeesResponse, error) {
-	if _, err := s.caller(ctx); err != nil {
-		return nil, err
-	}
 	return s.nonces.ask(ctx, currentTrees(s.cfg.Trees, s.cfg.CurrentTrees), req), nil
 }
 

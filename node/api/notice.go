@@ -8,8 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
@@ -26,17 +25,13 @@ const rescanTimeout = 25 * time.Second
 func notice(ctx context.Context, list []*trees.Tree) error {
 	ctx, cancel := context.WithTimeout(ctx, rescanTimeout)
 	defer cancel()
-	g, gctx := errgroup.WithContext(ctx)
-	for _, t := range list {
-		g.Go(func() error {
-			err := t.Follow(gctx, func(ctx context.Context, t *trees.Tree) error { return t.Syncer.Notice(ctx) })
-			if errors.Is(err, context.DeadlineExceeded) {
-				return fmt.Errorf("scanning tree %s takes too long: see `gatesync status`, and try again", t.Config.Name)
-			}
-			return err
-		})
-	}
-	return g.Wait()
+	return await.Each(ctx, list, func(ctx context.Context, t *trees.Tree) error {
+		err := t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error { return t.Syncer.Notice(ctx) })
+		if errors.Is(err, context.DeadlineExceeded) {
+			return fmt.Errorf("scanning tree %s takes too long: see `gatesync status`, and try again", t.Config.Name)
+		}
+		return err
+	})
 }
 
 // nothingHeld says that a decision about paths (none: all) has no object on this node, and

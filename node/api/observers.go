@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -50,10 +47,8 @@ func (s *clusterService) mayFollow(ctx context.Context, id cluster.NodeID, force
 	if err := s.soon(ctx, func(now []leader.Standing) error { all = now; return mayLeave(now, id, force) }); err != nil {
 		return err
 	}
-	m, others, err := standingOf(all, id)
+	m, others, _ := standingOf(all, id) // mayLeave has found it
 	switch {
-	case err != nil:
-		return err
 	case len(others) == 0:
 		return refused("it is the only voter")
 	case m.Role == cluster.Voter:
@@ -81,7 +76,7 @@ const maxVia = 16
 func (s *clusterService) passOn(ctx context.Context, caller cluster.NodeID, req *pb.ProposeRequest) (*pb.ProposeResponse, error) {
 	author := cluster.NodeID(req.GetVia()[0])
 	if !s.cfg.Peers.IsObserver(author) || len(req.GetVia()) > maxVia {
-		return nil, status.Errorf(codes.PermissionDenied, "%s forwards a command of %q, which is not an observer", caller,
+		return nil, denied("%s forwards a command of %q, which is not an observer", caller,
 			cluster.Excerpt(string(author)))
 	}
 	if err := allowed(author, req.GetCommand()); err != nil {

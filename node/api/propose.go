@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/backoff"
@@ -76,11 +74,7 @@ type proposal struct {
 	approved bool // a person overrules health
 }
 
-func errPiece() error { return badProposal("a piece of content has at most %d bytes", maxPiece) }
-
-func badProposal(format string, args ...any) error {
-	return status.Errorf(codes.InvalidArgument, format, args...)
-}
+func errPiece() error { return invalid("a piece of content has at most %d bytes", maxPiece) }
 
 // receive reads the whole proposal. Content goes directly into the blob store.
 func (p *proposal) receive(ctx context.Context) error {
@@ -94,33 +88,33 @@ func (p *proposal) receive(ctx context.Context) error {
 		case *pb.ProposeChangesetRequest_Content:
 			return p.takeContent(of.Content)
 		}
-		return badProposal("a proposal has a message that this version does not understand")
+		return invalid("a proposal has a message that this version does not understand")
 	})
 	if err != nil {
 		return err
 	}
 	if len(p.changes) == 0 && !p.header.GetUnchecked() {
-		return badProposal("a proposal without changes")
+		return invalid("a proposal without changes")
 	}
 	for i := range p.unsent {
-		return badProposal("%s: it has neither content nor a digest", p.changes[i].Path)
+		return invalid("%s: it has neither content nor a digest", p.changes[i].Path)
 	}
 	return p.haveContent(ctx)
 }
 
 func (p *proposal) takeHeader(h *pb.ProposalHeader) error {
 	if p.header != nil {
-		return badProposal("a proposal has one header")
+		return invalid("a proposal has one header")
 	}
 	ctx, cancel := context.WithTimeout(p.stream.Context(), treeOpenTimeout)
 	defer cancel()
 	t, err := p.of.cfg.Trees.Await(ctx, h.GetTree())
 	if err != nil {
-		return status.Error(codes.NotFound, err.Error())
+		return notFound("%v", err)
 	}
 	// The log checks these, too, but only after all content was read and sent.
 	if err := machine.CheckMessage(h.GetMessage()); err != nil {
-		return badProposal("%v", err)
+		return invalid("%v", err)
 	}
 	p.header, p.tree = h, t
 	p.rules, err = p.rollout()
@@ -131,23 +125,23 @@ func (p *proposal) takeHeader(h *pb.ProposalHeader) error {
 // tree.
 func (p *proposal) takeChanges(m *pb.ProposalChanges) error {
 	if p.header == nil {
-		return badProposal("a proposal begins with its header")
+		return invalid("a proposal begins with its header")
 	}
 	for _, c := range m.GetChanges() {
 		path, err := manifest.ParsePath(string(c.GetPath()))
 		if err != nil {
-			return badProposal("%v", err)
+			return invalid("%v", err)
 		}
 		// Parts of a changeset wait in the memory of every node.
 		if p.size += len(path) + len(c.GetNew().GetTarget()); p.size > machine.MaxBuffered {
-			return badProposal("the paths of a changeset take at most %d MB: split it", machine.MaxBuffered>>20)
+			return invalid("the paths of a changeset take at most %d MB: split it", machine.MaxBuffered>>20)
 		}
 		entry, err := p.entry(path, c.GetNew())
 		if err != nil {
 			return err
 		}
 		if entry, err = p.tree.Syncer.Worktree().Fit(path, entry); err != nil {
-			return badProposal("%v", err)
+			return invalid("%v", err)
 		}
 		p.changes = append(p.changes, manifest.Change{Path: path, Expect: manifest.Revision(c.GetExpect()), New: entry})
 	}
@@ -160,7 +154,7 @@ func (p *proposal) entry(path manifest.Path, m *pb.Entry) (manifest.Entry, error
 		return manifest.Entry{}, nil
 	}
 	if m.GetKind() == 0 || m.GetKind() > uint32(manifest.Symlink) {
-		return manifest.Entry{}, badProposal("%s: unknown kind %d", path, m.GetKind())
+		return manifest.Entry{}, invalid("%s: unknown kind %d", path, m.GetKind())
 	}
 	e := manifest.Entry{
 		Kind: manifest.Kind(m.GetKind()), Mode: m.GetMode(), Size: m.GetSize(), MTime: m.GetMtimeNs(), Target: string(m.GetTarget()),
@@ -177,7 +171,7 @@ func (p *proposal) entry(path manifest.Path, m *pb.Entry) (manifest.Entry, error
 	} else {
 		d, err := manifest.DigestFromBytes(m.GetDigest())
 		if err != nil {
-			return manifest.Entry{}, badProposal("%s: %v", path, err)
+			return manifest.Entry{}, invalid("%s: %v", path, err)
 		}
 		e.Digest = d
 	}
@@ -189,7 +183,7 @@ func (p *proposal) takeContent(first *pb.ProposalContent) error {
 	i := int(first.GetChange())
 	switch {
 	case i >= len(p.changes) || !p.changes[i].New.HasContent():
-		return badProposal("content for change %d, which is not a new file", i)
+		return invalid("content for change %d, which is not a new file", i)
 	case len(first.GetData()) > maxPiece:
 		return errPiece()
 	}
@@ -205,7 +199,7 @@ func (p *proposal) takeContent(first *pb.ProposalContent) error {
 		return fmt.Errorf("store the content of %s: %w", p.changes[i].Path, err)
 	}
 	if !p.unsent[i] && ref != e.Blob() {
-		return badProposal("%s: its content is %s of %d bytes, announced was %s of %d", p.changes[i].Path,
+		return invalid("%s: its content is %s of %d bytes, announced was %s of %d", p.changes[i].Path,
 			ref.Digest.Short(), ref.Size, e.Digest.Short(), e.Size)
 	}
 	delete(p.unsent, i)
@@ -223,11 +217,11 @@ func (p *proposal) content(first *pb.ProposalContent) io.Reader {
 		m, err := p.stream.Recv()
 		switch last = m.GetContent(); {
 		case errors.Is(err, io.EOF):
-			return nil, badProposal("the content of change %d has no end", change)
+			return nil, invalid("the content of change %d has no end", change)
 		case err != nil:
 			return nil, err
 		case last == nil || last.GetChange() != change:
-			return nil, badProposal("the content of change %d was not ended before something else began", change)
+			return nil, invalid("the content of change %d was not ended before something else began", change)
 		case len(last.GetData()) > maxPiece:
 			return nil, errPiece()
 		}
@@ -245,7 +239,7 @@ func (p *proposal) haveContent(ctx context.Context) error {
 		case !ok:
 			missing = append(missing, ref)
 		case size != ref.Size:
-			return badProposal("content %s has %d bytes, not %d", ref.Digest.Short(), size, ref.Size)
+			return invalid("content %s has %d bytes, not %d", ref.Digest.Short(), size, ref.Size)
 		}
 	}
 	if len(missing) == 0 {

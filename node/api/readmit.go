@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -56,17 +53,17 @@ func (s *returnService) readmit(ctx context.Context, req *pb.ReturnRequest) (*pb
 	ownPKI := id == ""
 	switch {
 	case err != nil:
-		return nil, status.Error(codes.PermissionDenied, err.Error())
+		return nil, denied("%v", err)
 	case !cluster.IsNodeID(m.GetId()) || !cluster.IsName(m.GetName()) || len(m.GetAddress()) > cluster.MaxAddress:
-		return nil, status.Error(codes.InvalidArgument, "a node needs an id, a name and an address")
+		return nil, invalid("a node needs an id, a name and an address")
 	case !ownPKI && string(id) != m.GetId(), ownPKI && name != m.GetName():
-		return nil, status.Error(codes.PermissionDenied, "the certificate belongs to another node")
+		return nil, denied("the certificate belongs to another node")
 	}
 	if err := log.Barrier(ctx); err != nil {
 		return nil, retriable(err)
 	}
 	members := log.Members()
-	if known, ok := memberByID(members, m.GetId()); ok {
+	if known, ok := cluster.Find(members, cluster.NodeID(m.GetId())); ok {
 		return &pb.ReturnResponse{Name: known.Name}, nil
 	}
 	// A cluster that was restored from a backup does not know all nodes that it must refuse.

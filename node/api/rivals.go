@@ -8,9 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -128,7 +125,7 @@ func choosePredecessor(req *pb.JoinRequest, rivals []rival, mayReplace bool) (*c
 func (r rival) refusal(req *pb.JoinRequest, mayReplace bool) error {
 	returning := req.GetFormer().GetId() != ""
 	nameTaken := func(format string, args ...any) error {
-		return status.Errorf(codes.PermissionDenied, "the name %q belongs to node %s"+format, append([]any{r.Name, r.ID}, args...)...)
+		return denied("the name %q belongs to node %s"+format, append([]any{r.Name, r.ID}, args...)...)
 	}
 	switch {
 	case r.overlap == sameDirectory && (r.presence == answering || req.GetFormer().GetUsable()):

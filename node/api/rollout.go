@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
@@ -42,9 +39,9 @@ func (s *localService) rolloutsKnown() error {
 		names = append(names, m.Name)
 	}
 	if len(names) == 0 {
-		return status.Error(codes.FailedPrecondition, "the cluster has no rollouts yet: it is being upgraded at this moment, so try again")
+		return refused("the cluster has no rollouts yet: it is being upgraded at this moment, so try again")
 	}
-	return status.Errorf(codes.FailedPrecondition, "the cluster has no rollouts until these members are upgraded: %s", strings.Join(names, ", "))
+	return refused("the cluster has no rollouts until these members are upgraded: %s", strings.Join(names, ", "))
 }
 
 var rolloutActions = map[string]machine.RolloutAction{
@@ -55,7 +52,7 @@ var rolloutActions = map[string]machine.RolloutAction{
 func (s *localService) SteerRollout(ctx context.Context, req *pb.SteerRolloutRequest) (*pb.SteerRolloutResponse, error) {
 	action, ok := rolloutActions[req.GetAction()]
 	if !ok {
-		return nil, status.Errorf(codes.InvalidArgument, "this version does not know how to %q a rollout", req.GetAction())
+		return nil, invalid("this version does not know how to %q a rollout", req.GetAction())
 	}
 	if err := s.rolloutsKnown(); err != nil {
 		return nil, err
@@ -64,7 +61,7 @@ func (s *localService) SteerRollout(ctx context.Context, req *pb.SteerRolloutReq
 	if newest := manifest.Revision(req.GetNewest()); newest != 0 {
 		view, _ := s.cfg.Log.View(req.GetTree())
 		if view.Rollout == nil || view.Rollout.Newest != newest {
-			return nil, status.Errorf(codes.FailedPrecondition, "nothing was done, because the rollout of revision %d has ended or grown", newest)
+			return nil, refused("nothing was done, because the rollout of revision %d has ended or grown", newest)
 		}
 		epoch = view.Rollout.Epoch
 	}

@@ -74,7 +74,7 @@ func (s *localService) awaitRulesFormat(ctx context.Context) error {
 		return fmt.Errorf("the log has not moved to format %d yet; try again: %w", machine.UnattendedFormat, s.explain(err))
 	}
 	if why := s.whyNoRules(); why != "" {
-		return status.Error(codes.FailedPrecondition, why)
+		return refused("%s", why)
 	}
 	return nil
 }

@@ -4,9 +4,6 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -51,7 +48,7 @@ func (s *localService) changeSecrets(ctx context.Context, cmd *pb.Command) (*pb.
 		return nil, errSecretFormat()
 	}
 	if err := s.do(ctx, cmd); isCode(err, machine.CodeSecret) {
-		return nil, status.Error(codes.PermissionDenied, err.Error())
+		return nil, denied("%v", err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -59,8 +56,7 @@ func (s *localService) changeSecrets(ctx context.Context, cmd *pb.Command) (*pb.
 }
 
 func errSecretFormat() error {
-	return status.Errorf(codes.FailedPrecondition,
-		"a join secret needs log format %d: upgrade the members that `gatesync status` names; until then nodes join with tokens",
+	return refused("a join secret needs log format %d: upgrade the members that `gatesync status` names; until then nodes join with tokens",
 		machine.UnattendedFormat)
 }
 

@@ -37,7 +37,7 @@ func (s *joinServer) predecessor(ctx context.Context, req *pb.JoinRequest) (*clu
 	}
 	// A caller without a valid token learns nothing about the members.
 	if err := s.cfg.Log.CheckToken(req.GetTokenId(), transport.SecretDigest(req.GetSecret()), req.GetNodeId()); err != nil {
-		return nil, status.Error(codes.PermissionDenied, tokenAdvice(err))
+		return nil, denied("%s", tokenAdvice(err))
 	}
 	if cluster.Incarnation(req.GetFormer().GetIncarnation()) > s.cfg.Log.Incarnation() && req.GetFormer().GetUsable() {
 		return nil, refused("the joining node belongs to a newer incarnation of the cluster than this member")
@@ -109,9 +109,9 @@ func (s *clusterService) CheckSilent(ctx context.Context, req *pb.CheckSilentReq
 	if err := s.leads(ctx); err != nil {
 		return nil, err
 	}
-	m, ok := memberByID(s.cfg.Log.Members(), req.GetId())
+	m, ok := cluster.Find(s.cfg.Log.Members(), cluster.NodeID(req.GetId()))
 	if !ok {
-		return nil, status.Errorf(codes.NotFound, "%s is not a member", cluster.Excerpt(req.GetId()))
+		return nil, notFound("%s is not a member", cluster.Excerpt(req.GetId()))
 	}
 	res, err := checkSilent(ctx, s.cfg.Peers, m, time.Duration(req.GetMinSilenceNs()), s.cfg.Now)
 	if err != nil {
@@ -156,7 +156,7 @@ func (s *joinServer) newMember(req *pb.JoinRequest, predecessor *cluster.Member)
 	if predecessor != nil && mayRename {
 		m.Name = predecessor.Name
 	}
-	if admitted, ok := memberByID(s.cfg.Log.Members(), m.GetId()); ok {
+	if admitted, ok := cluster.Find(s.cfg.Log.Members(), cluster.NodeID(m.GetId())); ok {
 		m.Follower = admitted.Role == cluster.Follower // the first answer was lost, and this one must say the same
 		if mayRename {
 			m.Name = admitted.Name

@@ -5,9 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/fallback/target"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -16,17 +13,17 @@ import (
 func (s *localService) AddTarget(ctx context.Context, req *pb.AddTargetRequest) (*pb.AddTargetResponse, error) {
 	p := req.GetTarget()
 	if p == nil {
-		return nil, status.Error(codes.InvalidArgument, "no target")
+		return nil, invalid("no target")
 	}
 	known := treeNames(s.cfg.Log, "")
 	for _, name := range p.GetTrees() {
 		if !slices.Contains(known, name) {
-			return nil, status.Errorf(codes.NotFound, "the cluster has no tree %q: it has %s", name, strings.Join(known, ", "))
+			return nil, notFound("the cluster has no tree %q: it has %s", name, strings.Join(known, ", "))
 		}
 	}
 	if entry := target.SSHEntry(p.GetAddress(), p.GetRemoteBinary()); entry != "" {
 		if err := s.cfg.SSHTargets.add(entry); err != nil {
-			return nil, status.Error(codes.FailedPrecondition, err.Error())
+			return nil, refused("%v", err)
 		}
 	}
 	return &pb.AddTargetResponse{}, s.do(ctx, &pb.Command{Do: &pb.Command_PutTarget{PutTarget: p}})

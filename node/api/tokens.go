@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -23,7 +23,7 @@ const (
 func tokenLimits(req *pb.TokenRequest) (time.Duration, uint32, error) {
 	life, uses := time.Duration(req.GetTtlNs()), req.GetUses()
 	if life <= 0 || uses == 0 {
-		return 0, 0, status.Error(codes.InvalidArgument, "a token needs a lifetime and a number of uses")
+		return 0, 0, invalid("a token needs a lifetime and a number of uses")
 	}
 	return min(life, maxTokenLifetime), min(uses, maxTokenUses), nil
 }
@@ -37,7 +37,7 @@ func (s *localService) Tokens(ctx context.Context, _ *pb.TokensRequest) (*pb.Tok
 	for _, t := range s.cfg.Log.Tokens() {
 		open := &pb.OpenToken{Id: t.ID, ExpiresNs: t.Expires, Uses: uint32(t.Uses), UsedBy: t.UsedBy}
 		for i, id := range t.UsedBy {
-			if m, ok := memberByID(s.cfg.Log.Members(), id); ok {
+			if m, ok := cluster.Find(s.cfg.Log.Members(), cluster.NodeID(id)); ok {
 				open.UsedBy[i] = m.Name
 			}
 		}
@@ -51,16 +51,15 @@ func (s *localService) RevokeToken(ctx context.Context, req *pb.RevokeTokenReque
 	if err := s.read(ctx); err != nil {
 		return nil, err
 	}
-	for _, t := range s.cfg.Log.Tokens() {
-		if t.ID == req.GetId() {
-			if !s.cfg.Log.RevocationKnown() {
-				return nil, status.Errorf(codes.FailedPrecondition, "members of an older version cannot revoke tokens: upgrade those that `gatesync status` names (this token ends by itself at %s)",
-					time.Unix(0, t.Expires).UTC().Format(time.RFC3339))
-			}
-			return &pb.RevokeTokenResponse{}, s.do(ctx, &pb.Command{Do: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: t.ID}}})
-		}
+	t, open := lists.Find(s.cfg.Log.Tokens(), func(t machine.Token) bool { return t.ID == req.GetId() })
+	if !open {
+		return nil, notFound("there is no valid token %q: see `gatesync token list`", req.GetId())
 	}
-	return nil, status.Errorf(codes.NotFound, "there is no valid token %q: see `gatesync token list`", req.GetId())
+	if !s.cfg.Log.RevocationKnown() {
+		return nil, refused("members of an older version cannot revoke tokens: upgrade those that `gatesync status` names "+
+			"(this token ends by itself at %s)", time.Unix(0, t.Expires).UTC().Format(time.RFC3339))
+	}
+	return &pb.RevokeTokenResponse{}, s.do(ctx, &pb.Command{Do: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: t.ID}}})
 }
 
 // read waits until this node knows the committed revision.

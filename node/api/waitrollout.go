@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -76,10 +77,8 @@ func (s *localService) waitRolloutSteps(ctx context.Context, tree string, rev ma
 func (s *localService) rolloutProgress(tree string, r *manifest.Rollout) string {
 	progress := fmt.Append(nil, r.State, r.Nodes)
 	for _, n := range r.Nodes {
-		for _, t := range s.treesOf(cluster.NodeID(n.Node)) {
-			if t.GetName() == tree {
-				progress = fmt.Append(progress, t.GetApplied() >= uint64(n.UpTo), t.GetHealth().GetBusy())
-			}
+		if t := lists.Named(s.treesOf(cluster.NodeID(n.Node)), tree); t != nil {
+			progress = fmt.Append(progress, t.GetApplied() >= uint64(n.UpTo), t.GetHealth().GetBusy())
 		}
 	}
 	return string(progress)

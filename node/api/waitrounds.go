@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/internal/policy/lostedit"
 	"github.com/gatesync/gatesync/manifest"
@@ -116,7 +117,7 @@ func (w *waiter) holds(ctx context.Context) (h holds) {
 		if st, err := t.Syncer.LoopStatus(ctx); err == nil {
 			h.reviewing = h.reviewing || st.Reviewing
 			h.released = h.released || w.released(w.settled[t.Config.Name], st)
-			h.changed = slices.MaxFunc([]time.Time{h.changed, st.HoldsChanged}, time.Time.Compare)
+			h.changed = lists.Latest(h.changed, st.HoldsChanged)
 		}
 	}
 	return h

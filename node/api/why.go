@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/command/client"
@@ -95,12 +93,9 @@ func (e *Explainer) explain(ctx context.Context, tree string, p manifest.Path) w
 
 // Why answers another member.
 func (s *clusterService) Why(ctx context.Context, req *pb.WhyRequest) (*pb.WhyResponse, error) {
-	if _, err := s.caller(ctx); err != nil {
-		return nil, err
-	}
 	p, err := manifest.ParsePath(string(req.GetPath()))
 	if err != nil {
-		return nil, status.Error(codes.InvalidArgument, err.Error())
+		return nil, invalid("%v", err)
 	}
 	b, err := json.Marshal(s.cfg.Explain.explain(ctx, req.GetTree(), p))
 	return &pb.WhyResponse{Json: b}, err
@@ -113,19 +108,16 @@ func (s *localService) Why(ctx context.Context, req *pb.WhyRequest) (*pb.WhyResp
 		return nil, err
 	}
 	if p == "" {
-		return nil, status.Errorf(codes.InvalidArgument, "name a path in the tree; `gatesync status` shows the state of tree %s", tree)
+		return nil, invalid("name a path in the tree; `gatesync status` shows the state of tree %s", tree)
 	}
 	view, ok := s.cfg.Log.View(tree)
 	if !ok {
-		return nil, status.Errorf(codes.NotFound, "the cluster has no tree %q: `gatesync status` lists them", tree)
+		return nil, notFound("the cluster has no tree %q: `gatesync status` lists them", tree)
 	}
 	committed, _ := view.Manifest.Get(p)
 	members := s.cfg.Log.Members()
-	author := committed.Author
-	if m, ok := memberByID(members, author); ok {
-		author = m.Name
-	}
-	report := why.NewReport(tree, p, committed, author)
+	author, _ := cluster.Find(members, cluster.NodeID(committed.Author))
+	report := why.NewReport(tree, p, committed, cmp.Or(author.Name, committed.Author))
 	onlySelf := s.askedByMember(ctx)
 	members = slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return m.Witness || onlySelf && m.ID != s.cfg.Self })
 	report.Nodes = append(report.Nodes, s.askWhy(ctx, members, tree, p)...)
@@ -189,9 +181,10 @@ func (s *localService) pathIn(ctx context.Context, tree, path string) (string, m
 			return t.Config.Name, p, err
 		}
 		if missing != nil {
-			return "", "", status.Error(codes.FailedPrecondition, missing.Error())
+			return "", "", refused("%v", missing)
 		}
-		return "", "", status.Errorf(codes.InvalidArgument, "%s is in no tree of this node: `gatesync status` lists their directories; or name the path in the tree, with --tree", cluster.PlainText(path, 4096))
+		return "", "", invalid("%s is in no tree of this node: `gatesync status` lists their directories; "+
+			"or name the path in the tree, with --tree", cluster.PlainText(path, 4096))
 	}
 	p, err := parseTyped(path)
 	if err != nil {
@@ -218,7 +211,7 @@ func (s *localService) pathIn(ctx context.Context, tree, path string) (string, m
 	case len(own) == 1 && (len(having) == 0 || slices.Contains(having, own[0].Name)):
 		return own[0].Name, p, nil
 	}
-	return "", "", status.Errorf(codes.InvalidArgument, "choose a tree with --tree: %s", strings.Join(all, ", "))
+	return "", "", invalid("choose a tree with --tree: %s", strings.Join(all, ", "))
 }
 
 // parseTyped reads a relative path that a person typed. "." is the tree's directory.
@@ -228,7 +221,7 @@ func parseTyped(rel string) (manifest.Path, error) {
 	}
 	p, err := manifest.ParsePath(rel)
 	if err != nil {
-		return "", status.Error(codes.InvalidArgument, err.Error())
+		return "", invalid("%v", err)
 	}
 	return p, nil
 }

@@ -47,17 +47,15 @@ func (s Signer) Renew(id cluster.NodeID, csrDER []byte) (*pb.RenewResponse, erro
 	if len(s.Log.Authorities().Key) == 0 {
 		return nil, status.Error(codes.FailedPrecondition, "this member has no CA key (an own PKI, or its log is not read yet)")
 	}
-	for _, m := range s.Log.Members() {
-		if m.ID != id {
-			continue
-		}
-		cert, trusted, err := s.Admit(id, m.Name, csrDER)
-		if err != nil {
-			return nil, status.Errorf(codes.InvalidArgument, "sign: %v", err)
-		}
-		return &pb.RenewResponse{CertPem: cert, CaPem: trusted}, nil
+	m, ok := cluster.Find(s.Log.Members(), id)
+	if !ok {
+		return nil, cluster.ErrNotMember
 	}
-	return nil, cluster.ErrNotMember
+	cert, trusted, err := s.Admit(id, m.Name, csrDER)
+	if err != nil {
+		return nil, status.Errorf(codes.InvalidArgument, "sign: %v", err)
+	}
+	return &pb.RenewResponse{CertPem: cert, CaPem: trusted}, nil
 }
 
 // bundle returns the content of a node's CA file. The CA that signs comes first.

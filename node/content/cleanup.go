@@ -1,6 +1,7 @@
 package content
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -49,19 +50,17 @@ type Cleanup struct {
 func (j *Cleanup) Run(ctx context.Context) error {
 	tick := time.NewTicker(cleanupInterval)
 	defer tick.Stop()
-	room := time.NewTimer(0)
-	<-room.C
-	defer room.Stop()
+	var room <-chan time.Time
 	for {
 		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-j.Blobs.Low():
-			j.makeRoomSoon(ctx, room)
+			room = cmp.Or(j.makeRoomSoon(ctx), room)
 			continue
-		case <-room.C:
-			j.makeRoomSoon(ctx, room)
+		case <-room:
+			room = j.makeRoomSoon(ctx)
 			continue
 		case <-tick.C:
 		}
@@ -80,15 +79,16 @@ func (j *Cleanup) Run(ctx context.Context) error {
 }
 
 // makeRoomSoon makes room, and plans when to try again.
-func (j *Cleanup) makeRoomSoon(ctx context.Context, again *time.Timer) {
+func (j *Cleanup) makeRoomSoon(ctx context.Context) (again <-chan time.Time) {
 	start := time.Now()
 	more, err := j.makeRoom(ctx)
 	if err != nil && ctx.Err() == nil {
 		j.Logger.Warn("cannot make room now", "err", err)
 	}
 	if more {
-		again.Reset(max(evictionInterval, roomShare*time.Since(start)))
+		again = time.After(max(evictionInterval, roomShare*time.Since(start)))
 	}
+	return again
 }
 
 // forgetDropped forgets dropped versions that are not in the history any more.
@@ -117,14 +117,12 @@ func (j *Cleanup) trim(ctx context.Context) error {
 	if below == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	out, err := j.Log.Do(ctx, &pb.Command{Do: &pb.Command_TrimHistory{TrimHistory: &pb.TrimHistory{Below: uint64(below)}}})
-	if err != nil {
+	trim := &pb.TrimHistory{Below: uint64(below)}
+	if err := machine.Commit(ctx, j.Log, time.Minute, &pb.Command{Do: &pb.Command_TrimHistory{TrimHistory: trim}}); err != nil {
 		return err
 	}
 	j.Logger.Info("trimmed the history", "below", below)
-	return machine.OutcomeErr(out)
+	return nil
 }
 
 // trimBelow returns the revision below which the history is forgotten, or 0 for none.

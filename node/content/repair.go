@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/pulse"
@@ -45,14 +46,7 @@ type Repair struct {
 
 func (m *Repair) Run(ctx context.Context) error {
 	var again <-chan time.Time
-	for {
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-m.Blobs.Hurt():
-		case <-again:
-		}
+	for pulse.Idle(ctx); await.Next(ctx, m.Blobs.Hurt(), again); pulse.Idle(ctx) {
 		if err := m.Blobs.Repair(); err != nil {
 			m.Logger.Warn("the damaged blob store cannot be repaired yet", "err", err)
 			again = time.After(m.Again)
@@ -72,6 +66,7 @@ func (m *Repair) Run(ctx context.Context) error {
 			again = time.After(m.Again)
 		}
 	}
+	return nil
 }
 
 // repair fetches missing content and reports whether any is still missing.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
@@ -94,20 +95,14 @@ const differsFromLeader = "the digest of its state differs from the leader's"
 // judge compares the digests that the voters have sent.
 func (d *Divergence) judge() verdict {
 	leader, _ := d.Log.Leader()
-	servers, err := d.Log.Servers()
-	if err != nil {
-		return verdict{}
-	}
+	servers, _ := d.Log.Servers() // Raft answers from memory, and never fails
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.rebuilt = d.rebuilt || d.Record.Rebuilding() != ""
 	t := tally{leads: leader == d.Self, rebuilt: d.rebuilt && time.Since(d.Started) < rebuildInterval}
 	before := d.voters
 	d.voters = map[cluster.NodeID]*voterDigests{}
-	for _, m := range servers {
-		if m.Role != cluster.Voter {
-			continue
-		}
+	for _, m := range lists.Filter(servers, cluster.Member.Votes) {
 		t.voters++
 		if m.ID == d.Self {
 			t.votes = true

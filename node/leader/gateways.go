@@ -2,10 +2,10 @@ package leader
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -42,14 +42,14 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 			of.drained = h.State.GetDrained()
 			of.Lost = !alive && g.Now().Sub(silentSince(h.At, since)) > lostTimeout(r)
 		}
-		i := slices.IndexFunc(states, func(t *pb.TreeState) bool { return t.GetName() == tree })
-		if i >= 0 {
-			of.noteFailure(states[i], r)
+		state := lists.Named(states, tree)
+		if state != nil {
+			of.noteFailure(state, r)
 		}
 		switch {
-		case i >= 0 && of.judge(states[i], r):
+		case state != nil && of.judge(state, r):
 			all = append(all, of)
-		case i < 0 && !m.Witness && r.UpTo(of.ID) > r.Base:
+		case state == nil && !m.Witness && r.UpTo(of.ID) > r.Base:
 			of.Alive = false
 			all = append(all, of)
 		default:

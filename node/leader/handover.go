@@ -38,9 +38,7 @@ func (s *VoterControl) HandOver(ctx context.Context) {
 	}
 	s.Peers.AnnounceStop()
 	for {
-		announcing, cancel := context.WithTimeout(ctx, announceTimeout)
-		s.Peers.Refresh(announcing)
-		cancel()
+		s.Peers.RefreshWithin(ctx, announceTimeout)
 		view := s.ownView()
 		switch {
 		case !voted, s.votes() && !neededForSteps(view, s.Self, s.Policy()):

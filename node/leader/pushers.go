@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 const (
@@ -78,7 +79,7 @@ func (p *TargetPushers) step(ctx context.Context, since time.Time) {
 		if !ok {
 			continue
 		}
-		err := commit(ctx, p.Log, &pb.Command{Do: &pb.Command_AssignTarget{AssignTarget: &pb.AssignTarget{
+		err := machine.Commit(ctx, p.Log, CommitWithin, &pb.Command{Do: &pb.Command_AssignTarget{AssignTarget: &pb.AssignTarget{
 			Name: t.Name, Node: string(id), Epoch: t.Epoch,
 		}}})
 		if err != nil {
@@ -167,7 +168,7 @@ func (p *TargetPushers) fails(t cluster.Target, seen *pusherHistory, now time.Ti
 // targetLog is what TargetPushers needs of the log.
 type targetLog interface {
 	leaderLog
-	commandLog
+	machine.Log
 	Members() []cluster.Member
 	Revision() manifest.Revision
 	TargetsKnown() bool

@@ -41,7 +41,7 @@ type RolloutControl struct {
 // rolloutLog is what RolloutControl needs of the log.
 type rolloutLog interface {
 	leaderLog
-	commandLog
+	machine.Log
 	Members() []cluster.Member
 	Trees() []machine.TreeInfo
 	View(tree string) (manifest.View, bool)
@@ -233,7 +233,7 @@ func (c *RolloutControl) steer(ctx context.Context, tree string, epoch uint64, s
 	if proto.Size(steer) > machine.MaxEntry-envelope { // the take-back itself must never fail
 		steer.Retries = nil
 	}
-	return commit(ctx, c.Log, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: steer}})
+	return machine.Commit(ctx, c.Log, CommitWithin, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: steer}})
 }
 
 // logStep logs a step.

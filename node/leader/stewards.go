@@ -45,7 +45,7 @@ func (s *StewardControl) step(ctx context.Context, since time.Time) {
 			if !ok {
 				continue
 			}
-			err := commit(ctx, s.Log, &pb.Command{Do: &pb.Command_PutSteward{PutSteward: &pb.PutSteward{
+			err := machine.Commit(ctx, s.Log, CommitWithin, &pb.Command{Do: &pb.Command_PutSteward{PutSteward: &pb.PutSteward{
 				Tree: t.Name, Mount: m.ID, Node: string(id), Epoch: m.Epoch,
 			}}})
 			if err != nil {
@@ -76,20 +76,4 @@ func (s *StewardControl) life(tree string, id cluster.NodeID, since time.Time) L
 	fits := func(t *pb.TreeState) bool { return t.GetName() == tree && !t.GetUnfit() }
 	l.Unfit = !slices.ContainsFunc(h.State.GetTrees(), fits) // a member that does not mention the tree does not have it
 	return l
-}
-
-// commandLog commits commands.
-type commandLog interface {
-	Do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, error)
-}
-
-// commit commits a command, and also fails where the cluster refuses it.
-func commit(ctx context.Context, log commandLog, cmd *pb.Command) error {
-	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
-	defer cancel()
-	out, err := log.Do(ctx, cmd)
-	if err != nil {
-		return err
-	}
-	return machine.OutcomeErr(out)
 }

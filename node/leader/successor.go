@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // successorTimeout is how long a voter's seat is kept for the node that has taken its place.
@@ -11,16 +12,9 @@ const successorTimeout = 30 * time.Second
 
 // AwaitsVote reports whether a member has just taken the place of a voter, and that vote is still free.
 func AwaitsVote(members []cluster.Member, id cluster.NodeID, now time.Time) bool {
-	voters, awaits := 0, false
-	for _, m := range members {
-		switch {
-		case m.Role == cluster.Voter:
-			voters++
-		case m.ID == id && m.SucceedsVoter && m.Role != cluster.Follower && m.Wish != cluster.NonVoter:
-			awaits = now.Sub(time.Unix(0, m.Joined)).Abs() < successorTimeout
-		}
-	}
-	return awaits && voters%2 == 0
+	m, _ := cluster.Find(members, id)
+	awaits := m.SucceedsVoter && !m.Votes() && m.Role != cluster.Follower && m.Wish != cluster.NonVoter
+	return awaits && now.Sub(time.Unix(0, m.Joined)).Abs() < successorTimeout && len(lists.Filter(members, cluster.Member.Votes))%2 == 0
 }
 
 // succeed gives a free vote to the successor of the voter that had it. kept is set while a successor
@@ -29,10 +23,8 @@ func (e electorate) succeed() (s Step, ok, kept bool) {
 	if e.count.all >= e.policy.voters() {
 		return Step{}, false, false
 	}
-	for _, m := range e.spare {
-		if m.AwaitsVote {
-			return Step{m.ID, cluster.Voter, "it has taken the place of a voter"}, true, true
-		}
+	if m, ok := lists.Find(e.spare, func(m Standing) bool { return m.AwaitsVote }); ok {
+		return Step{m.ID, cluster.Voter, "it has taken the place of a voter"}, true, true
 	}
 	return Step{}, false, len(pick(e.members, func(m Standing) bool { return m.AwaitsVote })) > 0
 }

@@ -1,10 +1,12 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
@@ -67,16 +69,10 @@ func commitAsLeader(ctx context.Context, log seatLog, cmd *pb.Command) error {
 	defer cancel()
 	cmd.Format = log.Format()
 	out, _, err := log.ApplyLocal(ctx, cmd)
-	if err != nil {
-		return err
-	}
-	return machine.OutcomeErr(out)
+	return cmp.Or(err, machine.OutcomeErr(out))
 }
 
 // silentSince returns the time from which a member counts as silent. heard is when it last answered.
 func silentSince(heard, since time.Time) time.Time {
-	if heard.Before(since) {
-		return since
-	}
-	return heard
+	return lists.Latest(heard, since)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -85,12 +86,7 @@ func (t *trial) authored(id string) manifest.Revision {
 
 // revertOf returns the revert that took a revision back, and reports whether there is one.
 func (t *trial) revertOf(rev manifest.Revision) (revert, bool) {
-	for _, r := range t.reverts {
-		if r.backTo < rev && rev < r.revision {
-			return r, true
-		}
-	}
-	return revert{}, false
+	return lists.Find(t.reverts, func(r revert) bool { return r.backTo < rev && rev < r.revision })
 }
 
 // proven returns the newest revision whose files have passed a step, or the base.

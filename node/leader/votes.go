@@ -206,9 +206,7 @@ func (s *VoterControl) due(standings []Standing) (*change, error) {
 // Fresh asks all members and returns their standings. A member is alive if it answers now.
 func (s *VoterControl) Fresh(ctx context.Context) []Standing {
 	begun := s.Now()
-	ctx, cancel := context.WithTimeout(ctx, peers.HelloTimeout)
-	defer cancel()
-	s.Peers.Refresh(ctx)
+	s.Peers.RefreshWithin(ctx, peers.HelloTimeout)
 	return s.standings(begun)
 }
 

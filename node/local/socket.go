@@ -108,13 +108,12 @@ func Dial(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 		pid = int(who.Pid)
 	}
 	_ = c.Close() // it was only to find out
-	opts := append(transport.StatusDialOptions(),
+	explain := func(ctx context.Context, err error) error { return transport.FromStatus(hung(ctx, dir, err)) }
+	opts := append(transport.TranslatingDialOptions(explain),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingInterval, Timeout: answerTimeout}),
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
-		grpc.WithChainUnaryInterceptor(hungUnary(dir)),
-		grpc.WithChainStreamInterceptor(hungStream(dir)),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return dialSocket(platform.With(ctx, host), dir)
 		}))
@@ -186,32 +185,6 @@ func hung(ctx context.Context, dir string, err error) error {
 		_ = conn.Close()
 	}
 	return err
-}
-
-func hungUnary(dir string) grpc.UnaryClientInterceptor {
-	return func(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-		return hung(ctx, dir, invoke(ctx, method, req, reply, conn, opts...))
-	}
-}
-
-func hungStream(dir string) grpc.StreamClientInterceptor {
-	return func(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-		s, err := open(ctx, desc, conn, method, opts...)
-		if err != nil {
-			return nil, hung(ctx, dir, err)
-		}
-		return &hangDetectingStream{ClientStream: s, hung: func(err error) error { return hung(ctx, dir, err) }}, nil
-	}
-}
-
-// hangDetectingStream is a client stream that reports a daemon that has stopped answering.
-type hangDetectingStream struct {
-	grpc.ClientStream
-	hung func(error) error
-}
-
-func (s *hangDetectingStream) RecvMsg(m any) error {
-	return s.hung(s.ClientStream.RecvMsg(m))
 }
 
 func dialSocket(ctx context.Context, dataDir string) (c net.Conn, err error) {

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/transport"
@@ -73,12 +75,8 @@ func (m *Members) Lookup(name string) (cluster.NodeID, bool) {
 			return id, true
 		}
 	}
-	for _, b := range m.book.Members() {
-		if b.Name == name {
-			return b.ID, true
-		}
-	}
-	return "", false
+	b, ok := lists.Find(m.book.Members(), func(b cluster.Member) bool { return b.Name == name })
+	return b.ID, ok
 }
 
 // Uncertain reports whether the log is not read yet, so that a node may be a member
@@ -117,10 +115,8 @@ func (m *Members) All() []cluster.Member {
 		return all
 	}
 	for i := range all {
-		for _, s := range servers {
-			if s.ID == all[i].ID {
-				all[i].Role = s.Role
-			}
+		if s, ok := cluster.Find(servers, all[i].ID); ok {
+			all[i].Role = s.Role
 		}
 	}
 	return all
@@ -146,12 +142,8 @@ func (m *Members) OtherIDs() (ids []cluster.NodeID) {
 
 // NameOf returns the name of a member, or its id if the name is not known.
 func (m *Members) NameOf(id cluster.NodeID) string {
-	for _, o := range m.All() {
-		if o.ID == id && o.Name != "" {
-			return o.Name
-		}
-	}
-	return string(id)
+	o, _ := cluster.Find(m.All(), id)
+	return cmp.Or(o.Name, string(id))
 }
 
 // pollInterval is how often Run checks whether the log is read. Watch does not report that.
@@ -160,8 +152,6 @@ const pollInterval = 50 * time.Millisecond
 // Run follows the members in the log until ctx ends. It cuts the connections of removed
 // members and forgets their addresses.
 func (m *Members) Run(ctx context.Context, server *transport.Server, instances *transport.Instances) error {
-	look := time.NewTicker(pollInterval)
-	defer look.Stop()
 	var last []cluster.Member
 	return await.Follow(ctx, m.log.Watch, func() <-chan time.Time {
 		pulse.Busy(ctx, pulse.Short)
@@ -169,12 +159,12 @@ func (m *Members) Run(ctx context.Context, server *transport.Server, instances *
 		if !slices.Equal(all, last) || m.known.Load() == nil || m.Uncertain() && len(all) > 0 && m.LogRead() {
 			last = all
 			m.take(all, server, instances)
-			if !m.Uncertain() {
-				look.Stop()
-			}
 		}
 		pulse.Idle(ctx)
-		return look.C
+		if m.Uncertain() {
+			return time.After(pollInterval)
+		}
+		return nil
 	})
 }
 

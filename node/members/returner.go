@@ -76,10 +76,7 @@ func (r *Returner) saveChoice() {
 	if !r.Members.log.CaughtUp() {
 		return
 	}
-	for _, m := range r.Members.log.Members() {
-		if m.ID != r.Members.self {
-			continue
-		}
+	if m, ok := cluster.Find(r.Members.log.Members(), r.Members.self); ok {
 		if err := r.SaveChoice(m.Wish, m.Standby); err != nil {
 			r.Logger.Warn("cannot save this node's role", "err", err)
 		}
@@ -126,13 +123,8 @@ func (r *Returner) probeAll(ctx context.Context) []probe {
 		addresses = append(addresses, peers.SeedAddresses(ctx, seed)...)
 	}
 	addresses = slices.Compact(slices.Sorted(slices.Values(addresses)))
-	ctx, cancel := context.WithTimeout(ctx, peers.HelloTimeout)
-	defer cancel()
 	return await.All(addresses, func(addr string) probe {
-		conn, node, err := r.Server.DialAddr(ctx, addr)
-		if err == nil {
-			_ = conn.Close()
-		}
+		node, err := peers.Knock(ctx, r.Server, addr, peers.HelloTimeout)
 		return probe{addr, node, err}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
@@ -93,11 +94,7 @@ func (f *Receiver) Run(ctx context.Context) error {
 			}
 			was = false
 			pulse.Idle(ctx)
-			select {
-			case <-ctx.Done():
-			case <-ch:
-			case <-periodic.Next(roleInterval):
-			}
+			await.Next(ctx, ch, periodic.Next(roleInterval))
 			continue
 		}
 		if !was {

@@ -1,6 +1,9 @@
 package observer
 
-import "github.com/gatesync/gatesync/cluster"
+import (
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
+)
 
 // Topology describes how this node and the others get the log. Package peers uses it to
 // choose the members that it sends hellos to.
@@ -53,11 +56,7 @@ func (t *Topology) Path() ([]string, bool) {
 func (t *Topology) Partners() []cluster.Member {
 	observes := t.Observes()
 	parent, _, _ := t.Receiver.Upstream()
-	var out []cluster.Member
-	for _, m := range t.Members.Others() {
-		if observes && m.ID == parent || !observes && m.Role != cluster.Follower {
-			out = append(out, m)
-		}
-	}
-	return out
+	return lists.Filter(t.Members.Others(), func(m cluster.Member) bool {
+		return observes && m.ID == parent || !observes && m.Role != cluster.Follower
+	})
 }

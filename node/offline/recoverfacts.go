@@ -153,24 +153,18 @@ func (r *Recovery) members(ctx context.Context, cfg config.Config) error {
 	if err != nil {
 		return fmt.Errorf("this node's identity: %w", err)
 	}
-	members := r.log.Machine.Members()
-	voters := map[cluster.NodeID]bool{}
+	members := loggedMembers(r.dir, r.log)
 	for _, s := range r.log.Servers {
-		voters[s.ID] = s.Role == cluster.Voter
-		if voters[s.ID] && !cluster.Contains(members, s.ID) {
+		if s.Votes() && !cluster.Contains(members, s.ID) {
 			r.Facts.Members = append(r.Facts.Members, RecoveryMember{ID: string(s.ID), Name: string(s.ID), Voter: true, Removed: true})
 		}
 	}
-	book := peers.OpenBook(r.dir.PeersPath(), slog.New(slog.DiscardHandler))
 	for _, m := range members {
 		if m.ID == r.file.Node {
-			r.Facts.Voter = voters[m.ID]
+			r.Facts.Voter = m.Votes()
 			continue
 		}
-		if addr, ok := book.Address(m.ID); ok {
-			m.Address = addr
-		}
-		rm := RecoveryMember{ID: string(m.ID), Name: m.Name, Address: m.Address, Voter: voters[m.ID]}
+		rm := RecoveryMember{ID: string(m.ID), Name: m.Name, Address: m.Address, Voter: m.Votes()}
 		if at := r.seen.Members[m.ID].Heard; !at.IsZero() {
 			rm.Heard = &at
 		}
@@ -242,4 +236,15 @@ func isGone(err error, clusterID string) bool {
 	}
 	return errors.As(err, new(*transport.UnreachableError)) || errors.As(err, new(*transport.NotGatesyncError)) ||
 		errors.As(err, new(*transport.PeerMismatchError)) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// loggedMembers returns the members of a replayed log, with their roles in Raft and their newest addresses.
+func loggedMembers(d datadir.Dir, log raftstore.Replayed) []cluster.Member {
+	members, book := log.Machine.Members(), peers.OpenBook(d.PeersPath(), slog.New(slog.DiscardHandler))
+	for i, m := range members {
+		server, _ := cluster.Find(log.Servers, m.ID)
+		address, _ := book.Address(m.ID)
+		members[i].Role, members[i].Address = server.Role, cmp.Or(address, m.Address)
+	}
+	return members
 }

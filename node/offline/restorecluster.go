@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/backup"
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -71,11 +72,9 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 		return made, sum, err
 	}
 	made = Made{Cluster: sum.Cluster, Node: cluster.NewNodeID(), Address: addr, Guessed: guessed, Created: missing}
-	for _, r := range saved { // a preset of cfg wins over the backup's, and its patterns are added
-		for _, t := range cfg.Trees {
-			if t.Name == r.GetTree() && t.Preset != "" {
-				r.Preset = t.Preset
-			}
+	for _, t := range cfg.Trees { // a preset of cfg wins over the backup's, and its patterns are added
+		if r := lists.OfTree(saved, t.Name); r != nil && t.Preset != "" {
+			r.Preset = t.Preset
 		}
 	}
 	cfg, made.Rules = takeRules(cfg, saved)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -38,16 +39,10 @@ func joinerSettings(own config.Config, res *pb.JoinResponse) (config.Config, []T
 // withNewTreeRules gives the wso2 trees that a joiner adds to the cluster the patterns that init
 // gives them. It does not change cfg.
 func withNewTreeRules(cfg config.Config, res *pb.JoinResponse) config.Config {
-	known := map[string]bool{}
-	for _, t := range res.GetTrees() {
-		known[t.GetName()] = true
-	}
-	for _, r := range res.GetRules() {
-		known[r.GetTree()] = true
-	}
 	cfg.Trees = slices.Clone(cfg.Trees)
 	for i, t := range cfg.Trees {
-		if !known[t.Name] && manifest.Refuses(t.Preset) {
+		known := lists.Named(res.GetTrees(), t.Name) != nil || lists.OfTree(res.GetRules(), t.Name) != nil
+		if !known && manifest.Refuses(t.Preset) {
 			cfg.Trees[i].Ignore = slices.Concat(manifest.Additions(t.Preset, t.Ignore), t.Ignore)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -17,7 +16,6 @@ import (
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
-	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -40,8 +38,12 @@ type Surveyed struct {
 	KeyFile       string
 
 	cluster doctor.Cluster
-	members []cluster.Member // without this node
-	zones   map[cluster.NodeID]string
+	members []surveyedMember // without this node
+}
+
+type surveyedMember struct {
+	id            cluster.NodeID
+	doctor.Member // what is known before it is asked
 }
 
 // Survey collects what this node knows about itself and its cluster. It asks the daemon, or
@@ -96,18 +98,8 @@ func (s *Surveyed) askDaemon(ctx context.Context) error {
 	}
 	c := &s.cluster
 	c.Running, c.Leader, c.Quorum = true, st.Leader, st.Quorum
-	s.zones = map[cluster.NodeID]string{}
 	for _, m := range st.Members {
-		s.zones[cluster.NodeID(m.ID)] = m.Zone
-		if m.ID == string(s.file.Node) {
-			c.Voter, c.Zone = m.Votes, m.Zone
-			continue
-		}
-		role := cluster.NonVoter
-		if m.Votes {
-			role = cluster.Voter
-		}
-		s.members = append(s.members, cluster.Member{ID: cluster.NodeID(m.ID), Name: m.Name, Address: m.Address, Role: role})
+		s.addMember(cluster.NodeID(m.ID), doctor.Member{Name: m.Name, Address: m.Address, Voter: m.Votes, Zone: m.Zone})
 	}
 	for _, t := range st.Trees {
 		c.LogTrees = append(c.LogTrees, doctor.SeenTree{Name: t.Name, Storage: t.Storage, Root: t.Root, Why: t.StorageWhy, Steward: t.Steward})
@@ -148,21 +140,16 @@ func (s *Surveyed) readStopped() {
 		}
 		return
 	}
-	roles := map[cluster.NodeID]cluster.Role{}
-	for _, m := range log.Servers {
-		roles[m.ID] = m.Role
+	for _, m := range loggedMembers(s.dir, log) {
+		s.addMember(m.ID, doctor.Member{Name: m.Name, Address: m.Address, Voter: m.Votes()})
 	}
-	book := peers.OpenBook(s.dir.PeersPath(), slog.New(slog.DiscardHandler))
-	for _, m := range log.Machine.Members() {
-		if m.ID == s.file.Node {
-			s.cluster.Voter = roles[m.ID] == cluster.Voter
-			continue
-		}
-		if addr, ok := book.Address(m.ID); ok {
-			m.Address = addr
-		}
-		m.Role = roles[m.ID]
-		s.members = append(s.members, m)
+}
+
+func (s *Surveyed) addMember(id cluster.NodeID, m doctor.Member) {
+	if id == s.file.Node {
+		s.cluster.Voter, s.cluster.Zone = m.Voter, m.Zone
+	} else {
+		s.members = append(s.members, surveyedMember{id, m})
 	}
 }
 
@@ -190,7 +177,7 @@ func (s *Surveyed) Ask(ctx context.Context, nonces map[string]string) doctor.Clu
 	}
 	c.CertBegins, c.CertEnds = identity.Validity()
 	_, c.CAEnds = identity.Issuer()
-	c.Members = await.All(s.members, func(m cluster.Member) doctor.Member { return s.ask(ctx, identity, m, nonces) })
+	c.Members = await.All(s.members, func(m surveyedMember) doctor.Member { return s.ask(ctx, identity, m, nonces) })
 	slices.SortFunc(c.Members, func(a, b doctor.Member) int { return cmp.Compare(a.Name, b.Name) })
 	return c
 }
@@ -198,9 +185,9 @@ func (s *Surveyed) Ask(ctx context.Context, nonces map[string]string) doctor.Clu
 // handshakeTimeout bounds everything with one member.
 const handshakeTimeout = 10 * time.Second
 
-func (s *Surveyed) ask(ctx context.Context, identity *transport.Identity, m cluster.Member, nonces map[string]string) doctor.Member {
-	out := doctor.Member{Name: m.Name, Address: m.Address, Voter: m.Role == cluster.Voter, Proxy: transport.ProxyName(m.Address)}
-	out.Zone = s.zones[m.ID]
+func (s *Surveyed) ask(ctx context.Context, identity *transport.Identity, m surveyedMember, nonces map[string]string) doctor.Member {
+	out := m.Member
+	out.Proxy = transport.ProxyName(m.Address)
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	met, conn, err := transport.Handshake(ctx, m.Address, identity, s.file.Cluster,
@@ -208,8 +195,8 @@ func (s *Surveyed) ask(ctx context.Context, identity *transport.Identity, m clus
 	if clocks, ok := errors.AsType[*transport.ClockError](err); ok && !clocks.There.IsZero() {
 		out.Clock, out.HasClock = clocks.There.Sub(clocks.Here), true
 	}
-	if err == nil && met.Node != m.ID {
-		err = errors.Join(&transport.PeerMismatchError{Addr: m.Address, Want: m.ID, Have: met.Node}, conn.Close())
+	if err == nil && met.Node != m.id {
+		err = errors.Join(&transport.PeerMismatchError{Addr: m.Address, Want: m.id, Have: met.Node}, conn.Close())
 	}
 	if err != nil {
 		out.Err, out.TimedOut, out.Disowns = err.Error(), transport.TimedOut(err), errors.Is(err, cluster.ErrNotMember)

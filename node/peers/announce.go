@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
@@ -46,15 +47,11 @@ func (a *Announcer) Run(ctx context.Context) error {
 	for {
 		news, again := ch, (<-chan time.Time)(nil)
 		pulse.Busy(ctx, pulse.Short)
-		m, ok := a.differs()
-		var err error
-		if ok {
-			err = a.announce(ctx, m)
-		}
-		switch {
+		switch err := a.announce(ctx); {
 		case err == nil:
 			refusals = 0
 		case errors.As(err, new(*machine.OutcomeError)):
+			a.Logger.Warn("the cluster refuses the name, address or version that this node announces", "err", err)
 			news, again = nil, time.After(backoff.Delay(firstAnnounceDelay, maxAnnounceDelay, refusals))
 			refusals++
 		default:
@@ -62,11 +59,8 @@ func (a *Announcer) Run(ctx context.Context) error {
 			news, again = nil, time.After(firstAnnounceDelay)
 		}
 		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
+		if !await.Next(ctx, news, again) {
 			return nil
-		case <-news:
-		case <-again:
 		}
 	}
 }
@@ -74,30 +68,23 @@ func (a *Announcer) Run(ctx context.Context) error {
 // differs returns the announcement that is needed. It returns false while the log does not
 // know this node, because the log may still be behind, or may have removed the node.
 func (a *Announcer) differs() (cluster.Member, bool) {
-	for _, m := range a.Log.Members() {
-		if m.ID != a.Self.ID {
-			continue
-		}
-		want := a.Self
-		want.Joined, want.Wish = m.Joined, m.Wish
-		want.Epoch = max(want.Epoch, m.Epoch)
-		return want, m.Name != want.Name || m.Address != want.Address || m.Store != want.Store || m.Witness != want.Witness ||
-			max(m.Format, machine.Format) != want.Format
-	}
-	return cluster.Member{}, false
+	m, member := cluster.Find(a.Log.Members(), a.Self.ID)
+	want := a.Self
+	want.Joined, want.Wish = m.Joined, m.Wish
+	want.Epoch = max(want.Epoch, m.Epoch)
+	return want, member && (m.Name != want.Name || m.Address != want.Address || m.Store != want.Store || m.Witness != want.Witness ||
+		max(m.Format, machine.Format) != want.Format)
 }
 
-func (a *Announcer) announce(ctx context.Context, m cluster.Member) error {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	out, err := a.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: machine.FromMember(m)}}})
-	if err != nil {
-		return err
+func (a *Announcer) announce(ctx context.Context) error {
+	m, differs := a.differs()
+	if !differs {
+		return nil
 	}
-	if err := machine.OutcomeErr(out); err != nil {
-		a.Logger.Warn("the cluster refuses the name, address or version that this node announces", "err", err)
-		return err
+	put := &pb.PutMember{Member: machine.FromMember(m)}
+	err := machine.Commit(ctx, a.Log, 5*time.Second, &pb.Command{Do: &pb.Command_PutMember{PutMember: put}})
+	if err == nil {
+		a.Logger.Info("announced", "name", m.Name, "address", m.Address)
 	}
-	a.Logger.Info("announced", "name", m.Name, "address", m.Address)
-	return nil
+	return err
 }

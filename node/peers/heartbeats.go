@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -322,7 +323,7 @@ func (p *Heartbeats) Newest(id cluster.NodeID) Heard {
 // returns nil if nothing is wrong, or if the member is silent, too.
 func (p *Heartbeats) OneWay(id cluster.NodeID) error {
 	h, alive := p.Last(id)
-	since := latest(h.Since, h.Reached)
+	since := lists.Latest(h.Since, h.Reached)
 	if !alive || since.IsZero() || p.cfg.Now().Sub(since) <= 2*aliveTimeout || p.Observes() || p.IsObserver(id) { // observers are not called
 		return nil
 	}
@@ -377,15 +378,11 @@ func (p *Heartbeats) Disowned() bool {
 
 // lonely reports whether at least half of the other members are silent.
 func (p *Heartbeats) lonely() bool {
-	members, silent := p.cfg.Members(), 0
+	members := p.cfg.Members()
 	if p.cfg.Topology.Observes() && len(members) == 0 {
 		return true // this observer has no parent
 	}
-	for _, m := range members {
-		if !p.Alive(m.ID) {
-			silent++
-		}
-	}
+	silent := len(lists.Filter(members, func(m cluster.Member) bool { return !p.Alive(m.ID) }))
 	return silent > 0 && silent*2 >= len(members)
 }
 
@@ -428,10 +425,13 @@ func FromMessages(members []*pb.Member) []cluster.Member {
 // TargetState returns the state of a target as its pusher reported it. It returns nil if
 // there is no report for this epoch.
 func TargetState(t cluster.Target, states []*pb.TargetState) *pb.TargetState {
-	for _, s := range states {
-		if s.GetName() == t.Name && s.GetEpoch() == t.Epoch {
-			return s
-		}
-	}
-	return nil
+	s, _ := lists.Find(states, func(s *pb.TargetState) bool { return s.GetName() == t.Name && s.GetEpoch() == t.Epoch })
+	return s
+}
+
+// RefreshWithin is like Refresh, but waits for silent members only until a timeout.
+func (p *Heartbeats) RefreshWithin(ctx context.Context, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	p.Refresh(ctx)
 }

@@ -52,12 +52,7 @@ func (p *Heartbeats) answersAt(addr string) bool {
 }
 
 func (c *ListCheck) ask(ctx context.Context, dial addressDialer, addr string) {
-	ctx, cancel := context.WithTimeout(ctx, HelloTimeout)
-	defer cancel()
-	conn, _, err := dial.DialAddr(ctx, addr)
-	if err == nil {
-		_ = conn.Close() // a member
-	}
+	_, err := Knock(ctx, dial, addr, HelloTimeout)
 	var wrong *transport.WrongClusterError
 	if !errors.As(err, &wrong) || wrong.Theirs == "" || wrong.Theirs == wrong.Ours {
 		return

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -77,17 +78,10 @@ type OutsiderSearch struct {
 // Run searches until ctx ends.
 func (s *OutsiderSearch) Run(ctx context.Context) error {
 	periodic.Every(ctx, searchInterval, func() {
-		ctx, cancel := context.WithTimeout(ctx, HelloTimeout)
-		defer cancel()
-		var calls sync.WaitGroup
-		defer calls.Wait()
-		for _, addr := range s.candidates() {
-			calls.Go(func() {
-				if conn, _, err := s.Dial.DialAddr(ctx, addr); err == nil {
-					_ = conn.Close() // a member
-				}
-			})
-		}
+		await.All(s.candidates(), func(addr string) error {
+			_, err := Knock(ctx, s.Dial, addr, HelloTimeout)
+			return err
+		})
 	})
 	return nil
 }

@@ -36,3 +36,14 @@ func (p *Heartbeats) Probe(ctx context.Context, id cluster.NodeID, atLeast time.
 		}
 	}
 }
+
+// Knock makes only the handshake with the node at an address, and returns the id of that node.
+func Knock(ctx context.Context, dial addressDialer, addr string, timeout time.Duration) (cluster.NodeID, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	conn, id, err := dial.DialAddr(ctx, addr)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return id, err
+}

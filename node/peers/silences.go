@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 )
 
@@ -33,7 +34,7 @@ type Silences struct {
 func NewSilences(p *Heartbeats, others func() []cluster.Member, seen *Seen) *Silences {
 	s, heard := &Silences{peers: p, others: others}, map[cluster.NodeID]time.Time{}
 	for id, m := range seen.Last.Members {
-		heard[id] = latest(m.Heard, m.HeardByAny)
+		heard[id] = lists.Latest(m.Heard, m.HeardByAny)
 	}
 	s.heard.Store(&heard)
 	return s
@@ -51,7 +52,7 @@ func (s *Silences) update() {
 	var reports []Heard
 	for _, m := range others {
 		h, alive := s.peers.Last(m.ID)
-		next[m.ID] = latest(s.LastHeard(m.ID), h.At)
+		next[m.ID] = lists.Latest(s.LastHeard(m.ID), h.At)
 		if alive {
 			reports = append(reports, h)
 		}
@@ -78,7 +79,7 @@ func (s *Silences) Silence(m cluster.Member) time.Duration {
 	if s.peers.Alive(m.ID) {
 		return 0
 	}
-	return s.peers.cfg.Now().Sub(latest(s.LastHeard(m.ID), time.Unix(0, m.Joined)))
+	return s.peers.cfg.Now().Sub(lists.Latest(s.LastHeard(m.ID), time.Unix(0, m.Joined)))
 }
 
 // Report returns the silent members for a hello. An observer reports none, because it does not
@@ -94,11 +95,4 @@ func (s *Silences) Report() map[string]uint64 {
 		}
 	}
 	return out
-}
-
-func latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

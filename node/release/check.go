@@ -48,30 +48,25 @@ func newJudge(cfg Config) *checker {
 	return j
 }
 
-// takeTurn waits until no other check runs. It reports false if ctx ends first.
-func (j *checker) takeTurn(ctx context.Context) bool { return j.turn.Acquire(ctx, 1) == nil }
-
-func (j *checker) endTurn() { j.turn.Release(1) }
-
 // try checks a tree that follows another one, with some held paths. With an error, nothing was judged.
 func (j *checker) try(ctx context.Context, from, m *manifest.Manifest, held heldPaths) (Outcome, error) {
 	if j.own == nil {
 		env := append(changedPaths(from, m), proposedPaths(from, m))
 		return j.withCopy(ctx, m, held, func() (Outcome, error) { return j.runProgram(ctx, env, nil) })
 	}
-	if !j.takeTurn(ctx) {
-		return Outcome{}, ctx.Err()
+	if err := j.turn.Acquire(ctx, 1); err != nil {
+		return Outcome{}, err
 	}
-	defer j.endTurn()
+	defer j.turn.Release(1)
 	return j.tryFiles(ctx, from, m)
 }
 
 // withCopy calls run while the copy has a tree with some held paths.
 func (j *checker) withCopy(ctx context.Context, m *manifest.Manifest, held heldPaths, run func() (Outcome, error)) (Outcome, error) {
-	if !j.takeTurn(ctx) {
-		return Outcome{}, ctx.Err()
+	if err := j.turn.Acquire(ctx, 1); err != nil {
+		return Outcome{}, err
 	}
-	defer j.endTurn()
+	defer j.turn.Release(1)
 	m, err := j.withHeld(m, held)
 	if err != nil {
 		return Outcome{At: time.Now(), Why: err.Error()}, err
@@ -100,10 +95,10 @@ func (j *checker) runProgram(ctx context.Context, env []string, beside *checkSta
 
 // probe finds out before the first change whether the check would read the tree instead of the copy.
 func (j *checker) probe(ctx context.Context, m *manifest.Manifest) {
-	if !j.takeTurn(ctx) {
+	if j.turn.Acquire(ctx, 1) != nil {
 		return
 	}
-	defer j.endTurn()
+	defer j.turn.Release(1)
 	if j.own != nil {
 		_ = os.RemoveAll(j.cfg.Copy) // an earlier version may have left a copy, which only takes space
 		return

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -117,12 +118,8 @@ func (g *Gate) checkBeforeReload(ctx context.Context) gateway.Run {
 
 // mainTree returns the running tree whose settings have the commands, or nil.
 func (g *Gate) mainTree() *Gate {
-	for _, o := range g.driver.open() {
-		if o.cfg.Hooks.SharedWith == "" {
-			return o
-		}
-	}
-	return nil
+	main, _ := lists.Find(g.driver.open(), func(o *Gate) bool { return o.cfg.Hooks.SharedWith == "" })
+	return main
 }
 
 // runMainCheck checks the main tree's released files again, because something else that its check reads has changed.

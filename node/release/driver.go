@@ -74,7 +74,7 @@ func (d *driver) setOpen(g *Gate, open bool) {
 	case len(d.gates) == 0:
 		d.stop()
 	case len(d.gates) == 1 && open:
-		d.stop = periodic.InBackground(context.Background(), func(ctx context.Context) { d.run(ctx.Done()) })
+		d.stop = periodic.InBackground(context.Background(), d.run)
 	}
 }
 
@@ -86,19 +86,13 @@ func (d *driver) update(change func()) {
 	d.wake.Send()
 }
 
-func (d *driver) run(quit <-chan struct{}) {
-	for {
-		var due <-chan time.Time
+func (d *driver) run(ctx context.Context) {
+	_ = await.Repeat(ctx, d.wake, func() (due <-chan time.Time) { // it ends only with ctx
 		if at := d.step(); !at.IsZero() {
 			due = time.After(time.Until(at))
 		}
-		select {
-		case <-quit:
-			return
-		case <-d.wake:
-		case <-due:
-		}
-	}
+		return due
+	})
 }
 
 // step looks at all trees, and begins what the planner decides. It returns Plan.WakeAt.
@@ -310,10 +304,8 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 	defer g.driver.setOpen(g, false)
 	for begun := g.judge == nil; ; g.driver.wake.Send() {
 		begun = begun || g.begin(ctx, s.Floor())
-		select {
-		case <-ctx.Done():
+		if !await.Next(ctx, changed, nil) {
 			return
-		case <-changed:
 		}
 	}
 }
@@ -323,10 +315,7 @@ func (g *Gate) watchDisk(ctx context.Context) {
 	for pace := rate.NewLimiter(rate.Every(observeInterval), observeBurst); wait.For(ctx, pace.Reserve().Delay()) == nil; {
 		round := g.disk.NextRound()
 		g.driver.wake.Send()
-		select {
-		case <-ctx.Done():
-		case <-round:
-		}
+		await.Next(ctx, round, nil)
 	}
 }
 
@@ -343,9 +332,9 @@ func (g *Gate) PauseHooks(ctx context.Context) (resume func(), err error) {
 	if err = g.awaitIdle(ctx); err == nil && g.judge == nil {
 		return func() { pause(false) }, nil
 	}
-	if err != nil || !g.judge.takeTurn(ctx) {
+	if err != nil || g.judge.turn.Acquire(ctx, 1) != nil {
 		pause(false)
 		return nil, cmp.Or(err, ctx.Err())
 	}
-	return func() { g.judge.endTurn(); pause(false) }, nil
+	return func() { g.judge.turn.Release(1); pause(false) }, nil
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
@@ -122,5 +122,5 @@ func (g *Gate) writtenIn(edits []manifest.Change) (first, last time.Time) {
 	if err != nil {
 		return first, last // the tree reports a directory that is gone or hangs
 	}
-	return slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare)
+	return lists.Earliest(times...), lists.Latest(times...)
 }

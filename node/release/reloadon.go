@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
@@ -32,9 +33,7 @@ func stampsOf(dir, patterns string) (s fileStamps, err error) {
 		for _, name := range names {
 			if info, err := fs.Stat(root, name); err == nil { // otherwise it counts as deleted
 				s.text += fmt.Sprintln(name, info.Size(), info.Mode(), info.ModTime().UnixNano())
-				if info.ModTime().After(s.newest) {
-					s.newest = info.ModTime()
-				}
+				s.newest = lists.Latest(s.newest, info.ModTime())
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/node/ready"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -22,7 +23,7 @@ const (
 
 // AnnounceReadiness keeps the readiness in this node's hellos current until ctx ends.
 func (r *Report) AnnounceReadiness(ctx context.Context) error {
-	for {
+	return await.Repeat(ctx, nil, func() <-chan time.Time {
 		pulse.Busy(ctx, pulse.Short)
 		v, interval := r.readiness(), readyInterval
 		r.announced.Store(&v)
@@ -30,12 +31,8 @@ func (r *Report) AnnounceReadiness(ctx context.Context) error {
 			interval = unreadyInterval
 		}
 		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-periodic.Next(interval):
-		}
-	}
+		return periodic.Next(interval)
+	})
 }
 
 // lastReadiness returns why this node was last found not ready, or "" if it was ready, and what

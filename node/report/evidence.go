@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
@@ -24,14 +25,9 @@ const (
 func (r *Report) membership() membership {
 	_, applied, _ := r.Log.Extent()
 	m := membership{index: applied}
-	servers, err := r.Log.Servers()
-	if err != nil { // the log is closing
-		return m
-	}
-	for _, s := range servers {
-		if s.Role == cluster.Voter {
-			m.voters = append(m.voters, string(s.ID))
-		}
+	servers, _ := r.Log.Servers() // Raft answers from memory, and never fails
+	for _, s := range lists.Filter(servers, cluster.Member.Votes) {
+		m.voters = append(m.voters, string(s.ID))
 	}
 	slices.Sort(m.voters)
 	return m

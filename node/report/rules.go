@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -31,10 +32,8 @@ func (r *Report) rulesOf(tree string) (all []memberRules) {
 			continue
 		}
 		h, _ := r.Peers.Last(m.ID)
-		for _, t := range h.State.GetTrees() {
-			if said := t.GetRules(); said != nil && t.GetName() == tree {
-				all = append(all, memberRules{m.Name, cluster.Rules{Preset: said.GetPreset(), Ignore: said.GetIgnore()}})
-			}
+		if said := lists.Named(h.State.GetTrees(), tree).GetRules(); said != nil {
+			all = append(all, memberRules{m.Name, cluster.Rules{Preset: said.GetPreset(), Ignore: said.GetIgnore()}})
 		}
 	}
 	return all

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/leader"
@@ -30,7 +31,7 @@ const statusTimeout = 5 * time.Second
 func (r *Report) Status(ctx context.Context) (status.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	r.ask(ctx)
+	r.Peers.RefreshWithin(ctx, 250*time.Millisecond) // from a slow member, the state of the last second counts
 	return r.status(ctx, true), nil
 }
 
@@ -132,14 +133,6 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	return s
 }
 
-// ask asks the other members for their present state, for a short time. From a slow member,
-// the state of the last second counts.
-func (r *Report) ask(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 250*time.Millisecond)
-	defer cancel()
-	r.Peers.Refresh(ctx)
-}
-
 func (r *Report) role(members []cluster.Member) string {
 	switch {
 	case r.Members.SelfRemoved() || r.Peers.Disowned():
@@ -147,12 +140,8 @@ func (r *Report) role(members []cluster.Member) string {
 	case r.Role.Observes():
 		return string(cluster.Follower)
 	}
-	for _, m := range members {
-		if m.ID == r.File.Node {
-			return roleWord(m)
-		}
-	}
-	return string(cluster.NonVoter)
+	self, _ := cluster.Find(members, r.File.Node)
+	return roleWord(self)
 }
 
 // roleWord returns a role as the status shows it. A member that Raft does not know yet is
@@ -304,18 +293,13 @@ func (r *Report) placeStatus(ts *status.TreeStatus, at syncer.Location) {
 // be its steward, because it hears of leaders too late. It returns "" if a member of Raft
 // has the directory, too.
 func (r *Report) followersAlone(tree, mount string) string {
-	for _, m := range r.Log.Shares(tree).Mounts {
-		if m.ID != mount || len(m.Members) == 0 {
-			continue
-		}
-		if slices.ContainsFunc(m.Members, func(id cluster.NodeID) bool { return !r.Log.Follows(id) }) {
-			return ""
-		}
-		name, _ := r.Log.Member(m.Members[0])
-		return "only observers have this directory, and an observer cannot be its steward, so changes from other nodes do not arrive. " +
-			"To end that, give one of them a vote with `gatesync promote " + name + "`"
+	m, _ := lists.Find(r.Log.Shares(tree).Mounts, func(m cluster.Mount) bool { return m.ID == mount })
+	if len(m.Members) == 0 || slices.ContainsFunc(m.Members, func(id cluster.NodeID) bool { return !r.Log.Follows(id) }) {
+		return ""
 	}
-	return ""
+	name, _ := r.Log.Member(m.Members[0])
+	return "only observers have this directory, and an observer cannot be its steward, so changes from other nodes do not arrive. " +
+		"To end that, give one of them a vote with `gatesync promote " + name + "`"
 }
 
 // maxTroubles bounds how many paths that do not go on are named.

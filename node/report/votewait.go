@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/node/leader"
 )
 
@@ -24,12 +25,7 @@ func votesDue(members []leader.Standing, p leader.Policy, self cluster.NodeID, s
 	if i < 0 || members[i].Role == cluster.Follower || members[i].Wish == cluster.NonVoter {
 		return false
 	}
-	voters := 0
-	for _, m := range members {
-		if m.Role == cluster.Voter {
-			voters++
-		}
-	}
+	voters := len(lists.Filter(members, leader.Standing.Votes))
 	step, due := leader.NextStep(members, p)
 	return due && (step.ID == self || voters%2 == 0 || started.Sub(time.Unix(0, members[i].Joined)) < maxJoinToStart)
 }

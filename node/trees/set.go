@@ -10,10 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/manifest"
@@ -98,11 +97,8 @@ func (t *Tree) untilReplaced(ctx context.Context, fn func(context.Context, *Tree
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer periodic.InBackground(ctx, func(ctx context.Context) {
-		select {
-		case <-t.replaced:
-			cancel()
-		case <-ctx.Done():
-		}
+		await.Next(ctx, t.replaced, nil)
+		cancel()
 	})()
 	return fn(ctx, t)
 }
@@ -214,10 +210,7 @@ func (s *Set) Await(ctx context.Context, name string) (*Tree, error) {
 	if t, ok := Find(s.All(), name); ok {
 		return t, nil
 	}
-	select {
-	case <-s.Opened():
-	case <-ctx.Done():
-	}
+	await.Next(ctx, s.Opened(), nil)
 	trees, err := s.Named([]string{name})
 	if err != nil {
 		return nil, err
@@ -226,12 +219,7 @@ func (s *Set) Await(ctx context.Context, name string) (*Tree, error) {
 }
 
 func Find(all []*Tree, name string) (*Tree, bool) {
-	for _, t := range all {
-		if t.Config.Name == name {
-			return t, true
-		}
-	}
-	return nil, false
+	return lists.Find(all, func(t *Tree) bool { return t.Config.Name == name })
 }
 
 // Applied is the revision that all trees have applied.
@@ -254,16 +242,10 @@ func (s *Set) Applied(ctx context.Context) manifest.Revision {
 
 // WaitApplied waits until all trees have applied a revision, and their hooks have run for it.
 func (s *Set) WaitApplied(ctx context.Context, rev manifest.Revision) (manifest.Revision, error) {
-	select {
-	case <-s.Opened():
-	case <-ctx.Done():
+	if !await.Next(ctx, s.Opened(), nil) {
 		return 0, ctx.Err()
 	}
-	g, gctx := errgroup.WithContext(ctx)
-	for _, t := range s.All() {
-		g.Go(func() error { return t.WaitLoaded(gctx, rev) })
-	}
-	if err := g.Wait(); err != nil {
+	if err := await.Each(ctx, s.All(), func(ctx context.Context, t *Tree) error { return t.WaitLoaded(ctx, rev) }); err != nil {
 		return 0, err
 	}
 	return s.Applied(ctx), nil
@@ -277,16 +259,12 @@ func (s *Set) MaySteward(name string) bool {
 
 // Settle waits until everything edited here before the call is in the log.
 func (s *Set) Settle(ctx context.Context, trees []*Tree) error {
-	g, gctx := errgroup.WithContext(ctx)
-	for _, t := range trees {
-		g.Go(func() error {
-			if err := t.Settle(gctx); err != nil {
-				return fmt.Errorf("tree %s: %w", t.Config.Name, err)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
+	return await.Each(ctx, trees, func(ctx context.Context, t *Tree) error {
+		if err := t.Settle(ctx); err != nil {
+			return fmt.Errorf("tree %s: %w", t.Config.Name, err)
+		}
+		return nil
+	})
 }
 
 // revisionLog returns the newest revision of the log, and reports changes.

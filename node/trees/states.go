@@ -35,7 +35,7 @@ func (s *Set) Failing() []string {
 	s.told.mu.Lock()
 	defer s.told.mu.Unlock()
 	open := s.All()
-	maps.DeleteFunc(s.told.failing, func(name, _ string) bool { _, ok := Find(open, name); return !ok })
+	maps.DeleteFunc(s.told.failing, func(name, why string) bool { _, ok := Find(open, name); return !ok || why == "" })
 	return slices.Sorted(maps.Values(s.told.failing))
 }
 
@@ -127,10 +127,7 @@ func (t *stateCache) put(state *pb.TreeState, failing string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.states[state.GetName()] = state
-	delete(t.failing, state.GetName())
-	if failing != "" {
-		t.failing[state.GetName()] = failing
-	}
+	t.failing[state.GetName()] = failing
 }
 
 // Waiting counts the paths that guards hold until an operator does something. what says in

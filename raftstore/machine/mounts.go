@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -212,12 +213,7 @@ func (p *treeRoots) regroup(spoke string) {
 	var pairs []pair
 	for g, group := range groups {
 		for o, old := range p.mounts {
-			shared := 0
-			for _, id := range group {
-				if slices.Contains(old.GetMembers(), id) {
-					shared++
-				}
-			}
+			shared := len(lists.Filter(group, func(id string) bool { return slices.Contains(old.GetMembers(), id) }))
 			if shared > 0 {
 				pairs = append(pairs, pair{g, o, shared, slices.Contains(group, old.GetSteward()), slices.Contains(group, spoke)})
 			}

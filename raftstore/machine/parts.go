@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -56,12 +57,8 @@ func (s *state) gather(id manifest.ChangesetID, c *pb.Changeset) (whole *pb.Chan
 }
 
 func (s *state) partial(id manifest.ChangesetID) *partialChangeset {
-	for _, p := range s.parts {
-		if p.id == id {
-			return p
-		}
-	}
-	return nil
+	p, _ := lists.Find(s.parts, func(p *partialChangeset) bool { return p.id == id })
+	return p
 }
 
 // buffer stores a part. If there is no room, it drops the changeset that began

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -42,12 +43,8 @@ func secretOutcome(s *pb.StoredSecret, now int64) *pb.Outcome {
 
 // findSecret returns nil if the cluster has never had the secret.
 func (s *state) findSecret(joinKey []byte) *pb.StoredSecret {
-	for _, known := range s.secrets.GetSecrets() {
-		if bytes.Equal(known.GetJoinKey(), joinKey) {
-			return known
-		}
-	}
-	return nil
+	known, _ := lists.Find(s.secrets.GetSecrets(), func(k *pb.StoredSecret) bool { return bytes.Equal(k.GetJoinKey(), joinKey) })
+	return known
 }
 
 // putSecret makes a secret the current one. The others end after the overlap, or earlier if

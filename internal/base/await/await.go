@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -40,10 +42,8 @@ func Success(ctx context.Context, interval time.Duration, try func() error) erro
 // next returns the channel of the next change. It is called before done, so that no change is missed.
 func Change(ctx context.Context, next func() <-chan struct{}, done func() bool) error {
 	for changed := next(); !done(); changed = next() {
-		select {
-		case <-ctx.Done():
+		if !Next(ctx, changed, nil) {
 			return ctx.Err()
-		case <-changed:
 		}
 	}
 	return nil
@@ -61,15 +61,25 @@ func Watch(ctx context.Context, watch func() (<-chan struct{}, func()), done fun
 func Follow(ctx context.Context, watch func() (<-chan struct{}, func()), step func() <-chan time.Time) error {
 	changed, stop := watch()
 	defer stop()
-	for {
-		again := step()
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-changed:
-		case <-again:
-		}
+	return Repeat(ctx, changed, step)
+}
+
+// Repeat is like Follow, for a channel that needs no subscription. That channel may be nil.
+func Repeat(ctx context.Context, wake <-chan struct{}, step func() <-chan time.Time) error {
+	for Next(ctx, wake, step()) {
 	}
+	return nil
+}
+
+// Next waits for a signal or a timer, and reports whether one came before the end of ctx. Either channel may be nil.
+func Next(ctx context.Context, wake <-chan struct{}, timer <-chan time.Time) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-wake:
+	case <-timer:
+	}
+	return true
 }
 
 // IsClosed reports whether a channel that carries no values is closed.
@@ -91,4 +101,13 @@ func All[T, R any](items []T, fn func(T) R) []R {
 	}
 	calls.Wait()
 	return results
+}
+
+// Each calls fn for all items at the same time. The first error ends the context of the other calls, and is returned.
+func Each[T any](ctx context.Context, items []T, fn func(context.Context, T) error) error {
+	calls, ctx := errgroup.WithContext(ctx)
+	for _, item := range items {
+		calls.Go(func() error { return fn(ctx, item) })
+	}
+	return calls.Wait()
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -62,10 +63,8 @@ func decide(f facts) step {
 }
 
 func (f facts) find(is func(*meeting) bool) *meeting {
-	if i := slices.IndexFunc(f.meetings, is); i >= 0 {
-		return f.meetings[i]
-	}
-	return nil
+	m, _ := lists.Find(f.meetings, is)
+	return m
 }
 
 func (m *meeting) sameIncarnation() bool { return m.ours.Incarnation == m.theirs.Incarnation }

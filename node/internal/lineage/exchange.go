@@ -76,10 +76,8 @@ func (g *Guard) summarizeFor(peer cluster.NodeID) summary {
 	if k := g.node.Instances.Export()[peer]; k.Incarnation == s.Incarnation {
 		s.Run = lastRun{Start: k.Start, Term: k.ReachedTerm, Index: k.ReachedIndex}
 	}
-	for _, m := range g.node.Book.Members() {
-		if m.ID == peer {
-			s.Run.Address = checksum(m.Address)
-		}
+	if m, ok := cluster.Find(g.node.Book.Members(), peer); ok {
+		s.Run.Address = checksum(m.Address)
 	}
 	if s.Shared = s.Last; s.onlyVoter() != peer {
 		s.Shared = g.node.Log.SharedWith(peer, s.Run.Index)

@@ -270,9 +270,5 @@ func (g *Guard) addresses(f facts) (all []string) {
 }
 
 func (g *Guard) call(ctx context.Context, address string) {
-	ctx, cancel := context.WithTimeout(ctx, surveyTime)
-	defer cancel()
-	if conn, _, err := g.node.Server.DialAddr(ctx, address); err == nil {
-		_ = conn.Close() // the handshake was the question
-	}
+	_, _ = peers.Knock(ctx, g.node.Server, address, surveyTime) // the handshake is the question
 }

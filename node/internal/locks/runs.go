@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/policy/lease"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
@@ -88,12 +89,7 @@ func (r *Runs) working(holder string) bool {
 
 // holder returns the present holder of a lock, or "".
 func (r *Runs) holder(lock string) string {
-	for _, l := range r.Log.Locks() {
-		if l.GetName() == lock {
-			return l.GetHolder()
-		}
-	}
-	return ""
+	return lists.Named(r.Log.Locks(), lock).GetHolder()
 }
 
 // lost returns the runs that no longer hold their locks.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -24,11 +25,9 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 	}
 	said := false
 	for {
-		for _, t := range n.Log.Trees() {
-			// A tree that has forgotten its past must not follow a log that is still being read.
-			if t.Name != name || mine.Returned && !n.Members.LogRead() {
-				continue
-			}
+		t, known := lists.Find(n.Log.Trees(), func(t machine.TreeInfo) bool { return t.Name == name })
+		// A tree that has forgotten its past must not follow a log that is still being read.
+		if known && (!mine.Returned || n.Members.LogRead()) {
 			if err := n.awaitFormat(ctx); err != nil {
 				return mine, err
 			}
@@ -93,13 +92,8 @@ func agreePause(err error) time.Duration {
 var errUnknownTree = errors.New("the recovered cluster does not know this tree")
 
 func (n *Node) putTree(ctx context.Context, f datadir.TreeFile) error {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	out, err := n.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutTree{PutTree: &pb.PutTree{Name: f.Name, Id: f.ID, Generation: f.Generation}}})
-	if err != nil {
-		return err
-	}
-	if err := machine.OutcomeErr(out); err != nil {
+	put := &pb.PutTree{Name: f.Name, Id: f.ID, Generation: f.Generation}
+	if err := machine.Commit(ctx, n.Log, 5*time.Second, &pb.Command{Do: &pb.Command_PutTree{PutTree: put}}); err != nil {
 		return fmt.Errorf("tree %s: %w", f.Name, err)
 	}
 	n.Logger.Info("the cluster has a new tree", "tree", f.Name, "id", f.ID)

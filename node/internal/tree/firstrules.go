@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -48,11 +47,8 @@ func (n *Node) putRules(ctx context.Context, tree string, set rules.Set, replace
 	if n.Log.Format() < machine.UnattendedFormat {
 		return errNoRules
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
 	put := &pb.PutRules{Tree: tree, Rules: set.Proto(), Expected: replaced.GetVersion(), Author: "gatesync", Node: n.File.Name, Id: id}
-	out, err := n.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutRules{PutRules: put}})
-	return cmp.Or(err, machine.OutcomeErr(out))
+	return machine.Commit(ctx, n.Log, 5*time.Second, &pb.Command{Do: &pb.Command_PutRules{PutRules: put}})
 }
 
 // PutRules replaces the rules of a tree in the name of the daemon.

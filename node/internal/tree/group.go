@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/relocate"
@@ -122,12 +123,8 @@ func (g *Group) Start(cfg config.Config, run func(tree string, fn func(context.C
 }
 
 func find(cfg config.Config, name string) (config.Tree, bool) {
-	for _, t := range cfg.Trees {
-		if t.Name == name {
-			return withLimit(cfg, t), true
-		}
-	}
-	return config.Tree{}, false
+	t, ok := lists.Find(cfg.Trees, func(t config.Tree) bool { return t.Name == name })
+	return withLimit(cfg, t), ok
 }
 
 func withLimit(cfg config.Config, t config.Tree) config.Tree {
@@ -196,12 +193,7 @@ func (g *Group) Await(ctx context.Context) (err error) {
 // Run supervises the trees that Configure adds, until ctx ends or one of them fails. watch makes the context of each.
 func (g *Group) Run(ctx context.Context, watch func(ctx context.Context, tree string) (context.Context, func())) error {
 	running, ctx := errgroup.WithContext(ctx)
-	for {
-		select {
-		case <-ctx.Done():
-			return running.Wait()
-		case <-g.added:
-		}
+	for await.Next(ctx, g.added, nil) {
 		g.mu.Lock()
 		added := g.unstarted
 		g.unstarted = nil
@@ -210,12 +202,8 @@ func (g *Group) Run(ctx context.Context, watch func(ctx context.Context, tree st
 			running.Go(func() error {
 				ctx, done := watch(ctx, p.name)
 				defer done()
-				if p.after != nil {
-					select {
-					case <-p.after: // the predecessor has closed the tree
-					case <-ctx.Done():
-						return nil
-					}
+				if p.after != nil && !await.Next(ctx, p.after, nil) { // the predecessor closes the tree first
+					return nil
 				}
 				if err := p.owner.run(ctx); err != nil {
 					return fmt.Errorf("tree %s: %w", p.name, err)
@@ -224,6 +212,7 @@ func (g *Group) Run(ctx context.Context, watch func(ctx context.Context, tree st
 			})
 		}
 	}
+	return running.Wait()
 }
 
 // Hurry makes all trees give up on mounts that hang. Call it before the trees stop, because they stop one after another.

@@ -18,17 +18,15 @@ import (
 
 // treeMounts gives a syncer the part of the log that concerns the mounts of its tree.
 type treeMounts struct {
+	*raftstore.Store
 	tree string
-	log  *raftstore.Store
 
 	mu        sync.Mutex
 	formers   *contentHistory              // empty before the first question
 	strangers map[cluster.NodeID]time.Time // since when a node is known to be no member
 }
 
-func (t *treeMounts) Shares() cluster.Shares { return t.log.Shares(t.tree) }
-
-func (t *treeMounts) Member(id cluster.NodeID) (string, bool) { return t.log.Member(id) }
+func (t *treeMounts) Shares() cluster.Shares { return t.Store.Shares(t.tree) }
 
 const (
 	// strangerTimeout is how long a node with files beside the tree must be no member to count as
@@ -39,12 +37,12 @@ const (
 
 // Removed reports whether a node was removed, has left, or was forgotten.
 func (t *treeMounts) Removed(id cluster.NodeID) bool {
-	if t.log.Removed(id) {
+	if t.Store.Removed(id) {
 		return true
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if _, member := t.log.Member(id); member || !t.log.CaughtUp() || t.log.Format() < machine.UnattendedFormat {
+	if _, member := t.Member(id); member || !t.CaughtUp() || t.Format() < machine.UnattendedFormat {
 		delete(t.strangers, id)
 		return false
 	}
@@ -58,16 +56,14 @@ func (t *treeMounts) Removed(id cluster.NodeID) bool {
 	return known && time.Since(since) >= strangerTimeout
 }
 
-func (t *treeMounts) Heard() time.Time { return t.log.Heard() }
-
 var errOldFormat = errors.New("not every member understands shared mounts yet: `gatesync status` names those that are to be upgraded")
 
 // Say proposes this node's view of its mount. It fails while the format of the log is too old for that.
 func (t *treeMounts) Say(ctx context.Context, g cluster.MountReport) error {
-	if !t.log.SharesKnown() {
+	if !t.SharesKnown() {
 		return errOldFormat
 	}
-	out, err := t.log.Do(ctx, &pb.Command{Do: &pb.Command_PutSighting{PutSighting: machine.FromSighting(t.tree, g)}})
+	out, err := t.Do(ctx, &pb.Command{Do: &pb.Command_PutSighting{PutSighting: machine.FromSighting(t.tree, g)}})
 	return cmp.Or(err, machine.OutcomeErr(out))
 }
 
@@ -98,13 +94,13 @@ func (t *treeMounts) versionGuard(p manifest.Path, e manifest.Entry, begun manif
 func (t *treeMounts) InHistory(p manifest.Path, e manifest.Entry) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.history().keeps(p, e, t.log.Oldest())
+	return t.history().keeps(p, e, t.Oldest())
 }
 
 // history reads the revisions that are new since the last call. The caller holds mu.
 func (t *treeMounts) history() *contentHistory {
-	now := t.log.Revision()
-	commits, _ := t.log.Since(t.tree, max(t.formers.upTo, t.log.Oldest()-1))
+	now := t.Revision()
+	commits, _ := t.Since(t.tree, max(t.formers.upTo, t.Oldest()-1))
 	t.formers.add(commits, now)
 	return t.formers
 }
@@ -112,6 +108,6 @@ func (t *treeMounts) history() *contentHistory {
 // Stands reports whether the log refers to a blob. It reads the whole log, because this is
 // rarely asked.
 func (t *treeMounts) Stands(ref manifest.BlobRef) (stands bool) {
-	content.EachContent(t.log, func(r manifest.BlobRef, _ manifest.Revision) { stands = stands || r == ref })
+	content.EachContent(t.Store, func(r manifest.BlobRef, _ manifest.Revision) { stands = stands || r == ref })
 	return stands
 }

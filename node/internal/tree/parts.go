@@ -8,6 +8,8 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/policy/operation"
@@ -54,7 +56,7 @@ func newParts(g *Group, t config.Tree) *parts {
 	n := &g.node
 	p := &parts{
 		node: n, group: g, owner: newSupervisor(t, n.Logger), name: t.Name, path: t.Path,
-		files: treestate.Of(n.Fixed.DataDir, t.Name), mounts: &treeMounts{tree: t.Name, log: n.Log, formers: newContentHistory()},
+		files: treestate.Of(n.Fixed.DataDir, t.Name), mounts: &treeMounts{tree: t.Name, Store: n.Log, formers: newContentHistory()},
 	}
 	p.owner.driver = p
 	p.deployer = deploy.New(deploy.Config{Name: t.Name, LockFile: datadir.Dir(n.Fixed.DataDir).DeployLock(t.Name), Owner: p, Logger: n.Logger})
@@ -115,16 +117,11 @@ func (p *parts) tend(ctx context.Context) {
 			p.standby.Run(ctx)
 		})
 	}
-	for {
+	for due := true; due; due = await.Next(ctx, nil, periodic.Next(watchInterval)) {
 		p.Current().Syncer.Worktree().Root().Glance()
 		_, _ = p.Generation() // the next round saves it again
 		if p.mover.Strayed() {
 			p.followPath(ctx)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-periodic.Next(watchInterval):
 		}
 	}
 }
@@ -219,10 +216,8 @@ func (p *parts) Running(id cluster.NodeID) (name string, ok bool) {
 func (p *parts) HeldOn(name string) string {
 	for _, m := range p.node.Log.Members() {
 		states, alive := p.node.Peer(m.ID)
-		for _, t := range states {
-			if alive && m.Name == name && t.GetName() == p.name && t.GetHealth().GetHeld() {
-				return t.GetStays()
-			}
+		if t := lists.Named(states, p.name); alive && m.Name == name && t.GetHealth().GetHeld() {
+			return t.GetStays()
 		}
 	}
 	return ""
@@ -244,7 +239,7 @@ func (p *parts) Opening() deploy.Opening {
 }
 
 // Mover implements standby.Owner.
-func (p *parts) Mover() standby.Mover {
+func (p *parts) Mover() *relocate.Mover {
 	if p.Current() == nil {
 		return nil
 	}

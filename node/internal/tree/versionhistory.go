@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/raftstore"
 )
 
 // maxVersions is how many earlier versions of an artifact are remembered. A gateway that
@@ -16,11 +17,7 @@ const maxVersions = 16
 // first question, and later only what is new. Safe for concurrent use.
 type versionHistory struct {
 	tree string
-	log  interface {
-		Since(tree string, after manifest.Revision) ([]manifest.Commit, bool)
-		Oldest() manifest.Revision
-		Revision() manifest.Revision
-	}
+	log  *raftstore.Store
 
 	mu   sync.Mutex
 	upTo manifest.Revision

@@ -1,0 +1,42 @@
+package lists
+
+import (
+	"slices"
+	"time"
+)
+
+// Find returns the first item that matches, and reports whether there is one.
+func Find[T any](items []T, matches func(T) bool) (item T, ok bool) {
+	if i := slices.IndexFunc(items, matches); i >= 0 {
+		return items[i], true
+	}
+	return item, false
+}
+
+// Named returns the first message with a name, or nil.
+func Named[M interface{ GetName() string }](messages []M, name string) M {
+	found, _ := Find(messages, func(m M) bool { return m.GetName() == name })
+	return found
+}
+
+// OfTree returns the first message about a tree, or nil.
+func OfTree[M interface{ GetTree() string }](messages []M, tree string) M {
+	found, _ := Find(messages, func(m M) bool { return m.GetTree() == tree })
+	return found
+}
+
+// Filter returns a new slice with the items that match, or nil.
+func Filter[T any](items []T, matches func(T) bool) (kept []T) {
+	for _, item := range items {
+		if matches(item) {
+			kept = append(kept, item)
+		}
+	}
+	return kept
+}
+
+// Latest returns the latest of one or more times.
+func Latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
+
+// Earliest returns the earliest of one or more times.
+func Earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
