@@ -112,7 +112,7 @@ func TestForcedCommandKeepsTheRulesOfItsTree(t *testing.T) {
 		b.try(gatesync, 0, "", "rsync -a --delete s/ gw:d")
 	}
 	b.try(gatesync, 3, "ignores", "rsync -a s/a gw:d/local")
-	b.try(gatesync, 1, "whole tree", "push --from s gw:d")
+	b.try(gatesync, 0, "", "push --delete=yes --from s gw:d")
 	b.try(gatesync, 23, "setuid", "rsync -a --chmod=u+s s/ gw:e")
 	b.has(b.tree, "d/a d/local main")
 	if runs := len(b.read(b.ours + "/ran")); runs != 2 {
@@ -120,4 +120,38 @@ func TestForcedCommandKeepsTheRulesOfItsTree(t *testing.T) {
 	}
 	b.try(gatesync, 0, "", "rsync -a --delete --max-delete=9 s/ gw:")
 	b.has(b.tree, "a d/local later")
+}
+
+func TestForcedCommandTakesAPushToASubdirectory(t *testing.T) {
+	for preset, want := range map[string]string{
+		"wso2":   "a x.war x/f",
+		"tomcat": "a database/f x.war x/f",
+	} {
+		t.Run(preset, func(t *testing.T) {
+			b := newKeyBed(t, "", ",preset="+preset)
+			files(t, b.src, map[string]string{"s/database/f": "f", "s/x.war": "x", "s/x/f": "f", "s/a~": "a", "t/main": "main"})
+			for range 2 {
+				b.try(gatesync, 0, "", "push --from s gw:repository")
+				b.has(b.tree+"/repository", want)
+				if left := b.run("find", b.tree, "-name", ".gatesync*").stdout; left != "" {
+					t.Fatal("the push has left", left)
+				}
+			}
+			b.try(gatesync, 0, "", "push --delete=yes --from t gw:"+b.tree)
+			b.has(b.tree, "main")
+			b.try(gatesync, 0, "", "push --from s gw:repository")
+			b.has(b.tree+"/repository", want)
+		})
+	}
+}
+
+func TestForcedCommandNoticesAMissingMount(t *testing.T) {
+	b := newKeyBed(t, `unshare -Urm sh -c 'test -e DIR/lost || mount -t tmpfs none DIR/tree; exec $*' - `, "")
+	b.try(gatesync, 0, "", "push --from s gw:"+b.tree)
+	write(t, b.ours, "lost", "x")
+	b.try(gatesync, 1, "not mounted", "push --from s gw:new")
+	b.try(gatesync, 11, "not mounted", "rsync -a s/ gw:new")
+	b.has(b.tree, "d/local main")
+	b.try(gatesync, 0, "", "push --fresh-root --from s gw:new")
+	b.has(b.tree, "d/local main new/a")
 }

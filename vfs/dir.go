@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/internal/base/oldkernel"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -22,6 +23,15 @@ func openDir(path string) (dir, error) {
 		return dir{}, pathError("open", path, err)
 	}
 	return dir{&descriptor{fd: fd, name: path}}, nil
+}
+
+// openRealDir is openDir for a path without symlinks.
+func openRealDir(path string) (d dir, err error) {
+	err = realpath.At(path, func(at int, name string) (err error) {
+		d, err = dir{&descriptor{fd: at}}.child(name, path)
+		return err
+	})
+	return d, err
 }
 
 // child opens the directory of that name in d, or the one above d for "..". It

@@ -28,6 +28,8 @@ type Options struct {
 	Lock bool
 	// ReadOnly opens the root for looking only. It has no staging directory, and OpenRoot writes nothing.
 	ReadOnly bool
+	// NoLinks refuses a path that has a symlink in any element.
+	NoLinks bool
 	// Host is the machine; the zero value is the real one.
 	Host platform.Host
 	// Replicated reports whether a directory belongs to the tree. If it is nil, the root has no Capabilities.Submounts.
@@ -76,7 +78,11 @@ func OpenRoot(path string, o Options) (*Root, error) {
 	if o.Staging == "" {
 		r.node = o.Node
 	}
-	if r.root, err = openDir(abs); err != nil {
+	open := openDir
+	if o.NoLinks {
+		open = openRealDir
+	}
+	if r.root, err = open(abs); err != nil {
 		return nil, err
 	}
 	if err = r.root.do(r.probeOpenat2); err == nil {

@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // Copy has the options with which a push treats its target as rsync treats a destination. With it,
@@ -73,19 +75,38 @@ func (x *treeReceiver) setRootMode() {
 	if mode == 0 || x.hello.GetDryRun() || x.hello.GetKeepModes() && x.report.GetCreatedLevels() == 0 {
 		return
 	}
-	info, err := os.Stat(x.tree.Path)
-	if err == nil && info.Mode().Perm() != mode {
-		err = os.Chmod(x.tree.Path, info.Mode()&^fs.ModePerm|mode)
-	}
+	err := x.inRoot(func(root *os.Root, info fs.FileInfo) error {
+		if info.Mode().Perm() == mode {
+			return nil
+		}
+		return root.Chmod(".", info.Mode()&^fs.ModePerm|mode)
+	})
 	if err != nil {
 		x.report.AttributeError = printable(err.Error())
 	}
 }
 
+// inRoot calls fn with the directory of the tree.
+func (x *treeReceiver) inRoot(fn func(*os.Root, fs.FileInfo) error) error {
+	root, err := os.OpenRoot(x.tree.Path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }() // nothing is buffered
+	info, err := root.Stat(".")
+	if err != nil {
+		return err
+	}
+	if x.r.cfg.Subdirectory && !realpath.Is(x.tree.Path, info) {
+		return vfs.ErrRootReplaced
+	}
+	return fn(root, info)
+}
+
 // removeStaging removes the staging directory beside the root if it is empty, because it may lie in the
 // directory that the user has named as the destination. The root must be locked.
 func (x *treeReceiver) removeStaging() {
-	if x.hello.GetCopy() == nil || x.hello.GetDryRun() {
+	if x.hello.GetCopy() == nil && !x.r.cfg.Subdirectory || x.hello.GetDryRun() {
 		return
 	}
 	if root, err := filepath.EvalSymlinks(x.tree.Path); err == nil {
@@ -102,23 +123,18 @@ func (x *treeReceiver) finishCopy() {
 	if x.hello.GetCopy() == nil || x.hello.GetOwner() == "" || x.hello.GetDryRun() {
 		return
 	}
-	if err := x.setOwners(); err != nil {
+	if err := x.inRoot(x.setOwners); err != nil {
 		x.report.AttributeError = printable(fmt.Sprintf("cannot set the owner %s: %v", x.tree.Owner, err))
 		x.forget() // the next push has to try again
 	}
 }
 
 // setOwners gives the tree's owner to all entries of the source, and returns the first error.
-func (x *treeReceiver) setOwners() error {
+func (x *treeReceiver) setOwners(root *os.Root, _ fs.FileInfo) error {
 	uid, gid, err := config.ParseOwner(x.tree.Owner)
 	if err != nil {
 		return err
 	}
-	root, err := os.OpenRoot(x.tree.Path)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = root.Close() }() // nothing is buffered
 	set := func(p manifest.Path) {
 		if failed := setOwner(root, name(p), uid, gid); err == nil && !errors.Is(failed, fs.ErrNotExist) {
 			err = failed

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -17,12 +18,14 @@ import (
 )
 
 // openRoot opens and locks the directory of a tree. A dry run takes no lock.
-func openRoot(tree config.Tree, dryRun bool) (vfs.FS, error) {
+func (r *Receiver) openRoot(tree config.Tree, dryRun bool) (vfs.FS, error) {
 	uid, gid, err := config.ParseOwner(tree.Owner)
 	if err != nil {
 		return nil, refused(CodeRoot, "owner %q of tree %s: %v", tree.Owner, tree.Name, err)
 	}
-	root, err := vfs.OpenRoot(tree.Path, vfs.Options{Owner: vfs.Owner{UID: uid, GID: gid}, ReadOnly: dryRun, Lock: !dryRun})
+	root, err := vfs.OpenRoot(tree.Path, vfs.Options{
+		Owner: vfs.Owner{UID: uid, GID: gid}, ReadOnly: dryRun, Lock: !dryRun, NoLinks: r.cfg.Subdirectory,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -48,13 +51,13 @@ func (r *Receiver) open(tree config.Tree, listed *listedRoot, hello *pb.PushHell
 				listed = nil // it is opened again if it was replaced
 				return root, nil
 			}
-			return openRoot(tree, hello.GetDryRun())
+			return r.openRoot(tree, hello.GetDryRun())
 		},
 		Records: records, Blobs: r.blobs, Ignore: ignore, ModeMask: modeMask(tree), Reserve: r.cfg.Reserve,
 		Unmarked: hello.GetUnmarked, BootID: platform.Host{}.BootID(), Logger: r.cfg.Log,
 	}
 	var t *worktree.Target
-	missing, err := makeRoot(tree.Path, records, hello)
+	missing, err := r.makeRoot(tree.Path, records, hello)
 	switch {
 	case err != nil:
 	case hello.GetDryRun():
@@ -87,7 +90,7 @@ func (r *Receiver) open(tree config.Tree, listed *listedRoot, hello *pb.PushHell
 
 // makeRoot creates a root that does not exist, except in a dry run, and reports whether it was missing.
 // It creates the directories above it only on request, because one of them may be a mount point.
-func makeRoot(path, records string, hello *pb.PushHello) (missing bool, err error) {
+func (r *Receiver) makeRoot(path, records string, hello *pb.PushHello) (missing bool, err error) {
 	path = filepath.Clean(path)
 	above := path
 	for ; above != filepath.Dir(above); above = filepath.Dir(above) {
@@ -109,8 +112,11 @@ func makeRoot(path, records string, hello *pb.PushHello) (missing bool, err erro
 	if hello.GetDryRun() {
 		return true, nil
 	}
+	if !r.cfg.Subdirectory {
+		path = realpath.Of(path)
+	}
 	mode := os.FileMode(worktree.DefaultModeMask &^ (hello.GetRootUmask() & 0o077))
-	if err := cmp.Or(os.MkdirAll(filepath.Dir(path), worktree.DefaultModeMask), os.MkdirAll(path, mode)); err != nil {
+	if err := cmp.Or(realpath.MkdirAll(filepath.Dir(path), worktree.DefaultModeMask), realpath.MkdirAll(path, mode)); err != nil {
 		return true, refused(CodeRoot, "%v; create the directory, or name another path", err)
 	}
 	return true, nil

@@ -57,7 +57,10 @@ type ReceiverConfig struct {
 	// These two are for a receiver that serves one session, and may be nil. Divert is called after the greeting, and
 	// reports whether it has served another protocol. Narrow adapts the settings to the pusher's Options.Asked.
 	Divert func() bool
-	Narrow func(cfg *ReceiverConfig, asked string) error
+	Narrow func(cfg *ReceiverConfig, asked string, hello *pb.PushHello) error
+	// Subdirectory is true if the pusher has chosen the tree, as a part of a larger one. No link in its
+	// path is followed then, and a push leaves no directory of its own in or beside it.
+	Subdirectory bool
 }
 
 // Receiver is the end of the target. It changes its trees to those of the source.
@@ -143,9 +146,10 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 		return err
 	}
 	if asked := cmp.Or(l.note.Swap(nil), new([]byte)); r.cfg.Narrow != nil {
-		if err := r.cfg.Narrow(&r.cfg, string(*asked)); err != nil {
+		if err := r.cfg.Narrow(&r.cfg, string(*asked), &hello); err != nil {
 			return refused(CodeRoot, "%v", err)
 		}
+		hello.Unmarked = hello.GetUnmarked() || r.cfg.Subdirectory
 	}
 	welcome := &pb.PushWelcome{
 		Protocol: protocol, Version: r.cfg.Version, LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true,

@@ -34,7 +34,7 @@ func (x *treeReceiver) unchanged(ctx context.Context, m *pb.PushTree) (same bool
 	if err != nil {
 		return false, nil, err
 	}
-	root, err := openRoot(x.tree, x.hello.GetDryRun())
+	root, err := x.r.openRoot(x.tree, x.hello.GetDryRun())
 	if err != nil {
 		return false, nil, nil
 	}

@@ -3,7 +3,6 @@ package transfer
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -13,21 +12,21 @@ import (
 // backupDir returns the directory that gets the backups of -b.
 func (r *receiver) backupDir() string {
 	if r.BackupDir == "" {
-		return r.real
+		return r.root.real
 	} else if filepath.IsAbs(r.BackupDir) {
 		return r.BackupDir
 	}
-	return realpath.Of(r.real + "/" + r.BackupDir) // the destination may be missing yet
+	return realpath.Of(r.root.real + "/" + r.BackupDir) // the destination may be missing yet
 }
 
 func (r *receiver) checkBackupDir() error {
 	switch {
 	case !r.Backup:
 		return nil
-	case strings.Contains(r.Suffix, "/") || r.Suffix == "" && realpath.Of(r.backupDir()) == r.real:
+	case strings.Contains(r.Suffix, "/") || r.Suffix == "" && realpath.Of(r.backupDir()) == r.root.real:
 		return Errorf(ExitSyntax, "--suffix must have no slash, and can be empty only with a --backup-dir that is not the destination")
 	}
-	return r.mayRead(r.backupDir())
+	return r.host.key.check(r.backupDir())
 }
 
 // backsUp reports whether -b keeps an entry. An earlier backup that is deleted gets no further suffix,
@@ -44,8 +43,8 @@ func (r *receiver) backUp(entries []*existing, leaving bool) {
 	}
 	unmade := r.checkBackupDir() // again, because this run may have put a link there
 	if unmade == nil {
-		unmade = os.MkdirAll(r.backupDir(), 0o777)
-		keeper{receiver: r, suffix: r.Suffix, links: !r.InPlace}.keepIn(r.backupDir(), entries, leaving)
+		unmade = r.host.key.mkdirAll(r.backupDir(), 0o777)
+		keeper{receiver: r, suffix: r.Suffix, links: !r.InPlace}.keepIn(r.backupDir(), r.host.key, entries, leaving)
 	}
 	for _, old := range entries {
 		if err := cmp.Or(unmade, old.unsaved); err != nil {

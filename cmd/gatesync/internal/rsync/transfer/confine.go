@@ -3,7 +3,6 @@ package transfer
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,8 +14,6 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/realpath"
-	"github.com/gatesync/gatesync/internal/oldernode"
-	"github.com/gatesync/gatesync/internal/state/saved"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -59,18 +56,91 @@ func (k *Key) treeOf(path string) int {
 	if climbErr != nil || err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, unix.ENOTDIR) {
 		return -1 // its end is unknown
 	}
-	return slices.IndexFunc(k.Trees, func(t config.Tree) bool { return strings.HasPrefix(realpath.Of(path)+"/", realpath.Of(t.Path)+"/") })
+	return k.treeWith(realpath.Of(path))
 }
 
-// check refuses a path that leads out of the trees, or to something that the chosen tree ignores.
+// treeWith is treeOf for a path without links.
+func (k *Key) treeWith(resolved string) int {
+	return slices.IndexFunc(k.Trees, func(t config.Tree) bool { return strings.HasPrefix(resolved+"/", realpath.Of(t.Path)+"/") })
+}
+
+// check refuses a path before anything has changed. Only reach and mkdirAll are safe from links that change. k may be nil.
 func (k *Key) check(path string) error {
-	if i := k.treeOf(path); i < 0 || k.top != "" && k.Trees[i].Name != k.tree.Name {
-		return Errorf(ExitSelection, "%s is outside of what this key may use; name a path in %s", path, cmp.Or(k.top, k.Trees[0].Path))
+	if k == nil {
+		return nil
 	}
-	if k.top != "" && k.ignores(realpath.Of(path), false) {
-		return Errorf(ExitSelection, "the forced command of this key ignores %s; name another path", path)
+	_, err := k.resolve(path, true)
+	return err
+}
+
+// resolve returns a path without links, except for a last name that is not followed. It refuses a path that leads
+// out of the trees, or to something that the chosen tree ignores.
+func (k *Key) resolve(path string, follow bool) (string, error) {
+	dir, name := filepath.Split(path)
+	if follow || name == "" || name == ".." || k.treeOf(dir+".") < 0 { // the top of a tree may be a link
+		dir, name = path, ""
 	}
-	return k.unclear
+	resolved := filepath.Join(realpath.Of(dir), name)
+	if i := k.treeWith(resolved); i < 0 || k.treeOf(dir) < 0 || k.top != "" && k.Trees[i].Name != k.tree.Name {
+		return "", Errorf(ExitSelection, "%s is outside of what this key may use; name a path in %s", path, cmp.Or(k.top, k.Trees[0].Path))
+	}
+	if k.top != "" && k.ignores(resolved, false) {
+		return "", Errorf(ExitSelection, "the forced command of this key ignores %s; name another path", path)
+	}
+	return resolved, k.unclear
+}
+
+// location is a name in an open directory, or a path with unix.AT_FDCWD.
+type location struct {
+	dir    int
+	in     string // the path of dir with a final slash, or ""
+	name   string
+	follow bool // a link with that name
+}
+
+func pathTo(path string, follow bool) location {
+	return location{dir: unix.AT_FDCWD, name: path, follow: follow}
+}
+
+// reach calls fn with a location. With a key, fn gets the very place that was checked, and no link to follow. k may be nil.
+func (k *Key) reach(l location, fn func(location) error) error {
+	if k == nil || l.dir != unix.AT_FDCWD && !l.follow {
+		return fn(l)
+	}
+	resolved, err := k.resolve(l.in+l.name, l.follow)
+	if err != nil {
+		return err
+	}
+	return realpath.At(resolved, func(dir int, name string) error { return fn(location{dir: dir, name: name}) })
+}
+
+func (k *Key) look(l location) (e Entry, st stamp, err error) {
+	err = k.reach(l, func(l location) (err error) {
+		e, st, err = look(l.dir, l.name, l.follow)
+		return err
+	})
+	return e, st, err
+}
+
+func (k *Key) open(l location, flags int) (f *os.File, err error) {
+	err = k.reach(l, func(l location) (err error) {
+		f, err = openAt(l.dir, l.name, flags, l.follow)
+		return err
+	})
+	return f, err
+}
+
+// mkdirAll makes a directory and those above it. k may be nil.
+func (k *Key) mkdirAll(path string, mode fs.FileMode) (err error) {
+	mkdirAll := os.MkdirAll
+	if k != nil {
+		if path, err = k.resolve(path, true); err != nil {
+			return err
+		}
+		mkdirAll = realpath.MkdirAll
+	}
+	above, _ := filepath.Split(strings.TrimRight(path, "/"))
+	return cmp.Or(mkdirAll(cmp.Or(strings.TrimRight(above, "/"), above, "."), 0o777), mkdirAll(path, mode))
 }
 
 // choose sets the tree to which the session writes.
@@ -97,103 +167,4 @@ func (r *root) ignores(path string, becomesDir bool) bool {
 	}
 	dir, name := split(path)
 	return r.key.ignores(filepath.Join(realpath.Of(r.real+"/"+dir), name), becomesDir)
-}
-
-// dataDir gives each directory below a tree its own records.
-func (k *Key) dataDir(dir string) string {
-	if dir = realpath.Of(dir); dir+"/" == k.top {
-		return k.DataDir
-	}
-	return fmt.Sprintf("%s/%s/%x", k.DataDir, saved.Below, sumOf(dir)[:6])
-}
-
-// NarrowPush makes the directory that a pusher has asked for the only tree.
-func (k *Key) NarrowPush(cfg *target.ReceiverConfig, asked string) error {
-	asked = cmp.Or(asked, oldernode.AskedTree(k.Command))
-	if asked == "" || slices.Equal(k.Flags, []string{asked}) {
-		return nil
-	}
-	_, path, _ := strings.Cut(strings.Split(asked, ",")[0], "=")
-	path = k.anchor(path)
-	err := k.choose(path)
-	if cfg.Trees, cfg.DataDir = []config.Tree{k.tree}, k.dataDir(path); err != nil || cfg.DataDir == k.DataDir {
-		return err
-	}
-	cfg.Trees[0].Path = realpath.Of(path)
-	rooted := func(pattern string) bool { return strings.Contains(strings.TrimSuffix(pattern, "/"), "/") }
-	if slices.ContainsFunc(k.ignore.Patterns(), rooted) || k.ignores(cfg.Trees[0].Path, true) {
-		return fmt.Errorf("the ignore rules of this key apply to all of %s; push the whole tree, or use `gatesync rsync`", k.top)
-	}
-	return nil
-}
-
-// Confine returns a host for Serve that stays in the trees.
-func (k *Key) Confine(host Host) Host {
-	host.key, host.Confine, host.DataDir = k, k.check, k.dataDir
-	return host
-}
-
-// serve runs a copy. Copies take turns, so that none changes a link that another one has checked.
-func (k *Key) serve(s session) error {
-	turns := s
-	turns.host.DataDir = func(string) string { return filepath.Join(k.DataDir, saved.Below) }
-	turn, err := turns.openDataDir(k.Trees[0].Path + "/")
-	defer release(turn.lock)
-	switch {
-	case err != nil:
-		return err
-	case s.Pull && !k.Reads:
-		return Errorf(ExitSelection, "this key may only write; add --allow-read to its forced command")
-	case s.Pull:
-		return s.send()
-	}
-	if err := k.choose(s.Destination); err != nil {
-		return err
-	}
-	notes := cmp.Or(turn.path, k.DataDir)
-	seen, point := readCache[records](notes+"/mount-"+k.tree.Name), mountPointOf(realpath.Of(k.top)) // a new subdirectory has no records
-	if lacksMount(k.top, seen.MountPoint, point) && !s.FreshRoot {
-		return errNotMounted(k.top, "a file system at "+seen.MountPoint)
-	} else if seen.MountPoint != point && !s.DryRun {
-		writeCache(notes+"/mount-"+k.tree.Name, records{MountPoint: point})
-	}
-	return k.receive(s, notes+"/after-due")
-}
-
-// receive changes the tree, and then runs After. The file exists from the first change until After has succeeded.
-func (k *Key) receive(s session, file string) error {
-	runs, report := k.After != nil && !s.DryRun, s.report
-	due := runs && unix.Access(file, 0) == nil
-	s.report = func(e Event) {
-		if (e.What == Deleted || e.Change != 0) && runs && !due {
-			due = true
-			_ = os.WriteFile(file, nil, 0o600) // only a later run needs it
-		}
-		e.Forced = true
-		report(e)
-	}
-	if err := s.receive(); err != nil {
-		return err
-	}
-	if m, _ := s.peer.receive(); m.End && due { // the command hangs up if a path has failed
-		if err := k.After(s.peer.ctx, k.tree); err != nil {
-			return fmt.Errorf("the files are in place, but %w; the next copy runs it again", err)
-		}
-		_ = os.Remove(file) // otherwise it runs once more
-	}
-	return s.peer.send(message{End: true})
-}
-
-// limitToKey skips the items that a key may not write.
-func (r *receiver) limitToKey() {
-	for _, it := range r.items {
-		switch {
-		case r.host.key == nil || it.skipped:
-		case r.root.ignores(it.Path, it.IsDir()):
-			it.skipped = true
-			r.report.text(Noticed, "skipping %s, which the forced command ignores", it.shown)
-		case it.IsFile() && it.Mode&(unix.S_ISUID|unix.S_ISGID) != 0:
-			r.fail(it, errors.New("this key may write no setuid or setgid file; add --chmod=Fug-s"))
-		}
-	}
 }

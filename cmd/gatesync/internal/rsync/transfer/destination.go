@@ -21,16 +21,6 @@ type destination struct {
 	missing bool
 }
 
-// locate finds the destination, and confines the root to the trees of a key.
-func (r *receiver) locate(entries []Entry) (destination, error) {
-	d, err := r.destinationOf(entries)
-	if err != nil || r.host.key == nil {
-		return d, err
-	}
-	r.root.key, r.root.real = r.host.key, realpath.Of(d.dir)
-	return d, r.host.Confine(d.dir)
-}
-
 // destinationOf decides whether the last argument is a directory or the new name of a single entry.
 func (o Options) destinationOf(entries []Entry) (destination, error) {
 	info, err := os.Stat(o.Destination)
@@ -53,16 +43,12 @@ func (o Options) destinationOf(entries []Entry) (destination, error) {
 }
 
 // create makes the missing directory, and flushes its name.
-func (d destination) create(parents bool, mode fs.FileMode) error {
-	if above, _ := filepath.Split(strings.TrimRight(d.dir, "/")); parents && above != "" {
-		if err := os.MkdirAll(above, 0o777); err != nil {
-			return err
-		}
-	}
-	switch err := os.Mkdir(d.dir, mode); {
-	case errors.Is(err, fs.ErrNotExist):
+func (d destination) create(key *Key, parents bool, mode fs.FileMode) error {
+	above, _ := filepath.Split(strings.TrimRight(d.dir, "/"))
+	if _, err := os.Stat(above + "."); errors.Is(err, fs.ErrNotExist) && !parents {
 		return Errorf(ExitFileIO, "cannot create %s; create the directory above it, or add --mkpath", d.dir)
-	case err != nil && !errors.Is(err, fs.ErrExist):
+	}
+	if err := key.mkdirAll(d.dir, mode); err != nil {
 		return err
 	}
 	_ = vfs.SyncDir(d.dir + "/..") // the user may be unable to read it
@@ -75,7 +61,7 @@ func (r *receiver) checkOverlap() error {
 		return nil
 	}
 	for _, source := range r.Sources {
-		path, inside := strings.CutPrefix(realpath.Of(source), strings.TrimSuffix(r.real, "/")+"/")
+		path, inside := strings.CutPrefix(realpath.Of(source), strings.TrimSuffix(r.root.real, "/")+"/")
 		op := divide(source, r.Relative)
 		e, _, err := look(unix.AT_FDCWD, source, r.CopyLinks)
 		if inside && err == nil && e.IsDir() && r.byPath[path] != nil && path != strings.Join(op.names, "/") {

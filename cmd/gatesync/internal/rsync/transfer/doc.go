@@ -10,5 +10,6 @@
 // through the receiver's steps, which are check.go, destination.go, survey.go, plan.go, guard.go, stage.go, save.go and
 // place.go. check.go, plan.go and guard.go are pure. records.go has what is remembered between runs, mounts.go
 // notices a missing mount by it, and pushed.go takes it over from pushes. resume.go continues after a cut. save.go and
-// backup.go keep old files through keep.go, and restore.go brings saved ones back.
+// backup.go keep old files through keep.go, and restore.go brings saved ones back. forced.go and forcedpush.go serve
+// the forced command of a key, and confine.go opens paths for it.
 package transfer

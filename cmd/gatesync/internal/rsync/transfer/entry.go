@@ -133,10 +133,9 @@ func openAt(dir int, name string, flags int, follow bool) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// openRegular opens a regular file, and does not block on anything else.
-func openRegular(dir int, name string, flags int, follow bool) (*os.File, unix.Stat_t, error) {
+// regular refuses an opened file unless it is regular. Open it with O_NONBLOCK, because other kinds can block.
+func regular(f *os.File, err error) (*os.File, unix.Stat_t, error) {
 	var st unix.Stat_t
-	f, err := openAt(dir, name, flags|unix.O_NONBLOCK, follow)
 	if err != nil {
 		return nil, st, err
 	}

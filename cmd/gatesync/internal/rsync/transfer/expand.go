@@ -75,9 +75,8 @@ func (h Host) glob(pattern string) []string {
 		prefixes = longer
 	}
 	return slices.DeleteFunc(prefixes, func(p string) bool {
-		_, err := os.Lstat(p)
-		dir, _ := filepath.Split(p)
-		return err != nil || h.key != nil && h.Confine(p) != nil && h.Confine(dir) != nil
+		_, _, err := h.key.look(pathTo(p, false))
+		return err != nil
 	})
 }
 

@@ -24,16 +24,17 @@ type keeper struct {
 }
 
 // keepIn keeps and flushes entries, and sets why one could not be kept. Those that are leaving may be gone afterwards.
-func (k keeper) keepIn(dir string, entries []*existing, leaving bool) {
-	top, err := openAt(unix.AT_FDCWD, dir, unix.O_PATH|unix.O_DIRECTORY, true)
+// key confines a directory that the sender has named.
+func (k keeper) keepIn(dir string, key *Key, entries []*existing, leaving bool) {
+	top, err := key.open(pathTo(dir, true), unix.O_PATH|unix.O_DIRECTORY)
 	k.into, k.flusher, k.dirs = &root{top: top, dirs: map[string]*os.File{}}, newFlusher(len(entries)), map[string]bool{"": true}
 	defer k.into.close()
-	if dir == k.real {
-		k.into.followed, k.into.key, k.into.real = k.root.followed, k.root.key, k.real
+	if dir == k.root.real {
+		k.into.followed, k.into.key, k.into.real = k.root.followed, k.root.key, k.root.real
 	}
 	for _, old := range entries {
 		above, _ := split(old.Path)
-		if key := k.host.key; key != nil && key.ignores(realpath.Of(dir)+"/"+old.Path+strings.TrimSuffix(k.suffix, "~"), false) {
+		if key != nil && key.ignores(realpath.Of(dir)+"/"+old.Path+strings.TrimSuffix(k.suffix, "~"), false) {
 			old.unsaved = errors.New("the forced command ignores that path")
 		} else if old.unsaved = cmp.Or(err, k.makeDirs(above)); old.unsaved == nil {
 			old.unsaved = k.keep(old, leaving)

@@ -25,16 +25,25 @@ func errNotMounted(dir, fileSystem string) error {
 		"Mount it, or add --fresh-root to fill the directory as it is", dir, fileSystem)
 }
 
+// checkMount returns the mount point of a real directory, and refuses the directory if the earlier mount is missing.
+func checkMount(dir, earlier string, fresh bool) (string, error) {
+	point := mountPointOf(dir)
+	if lacksMount(dir, earlier, point) && !fresh {
+		return "", errNotMounted(dir, "a file system at "+earlier)
+	}
+	return point, nil
+}
+
 // checkMounts refuses a copy into a file system that an earlier run has seen and that is missing. It records the present ones.
 func (r *receiver) checkMounts(entries []Entry) error {
-	point := mountPointOf(r.real)
-	if lacksMount(r.real, r.records.MountPoint, point) && !r.FreshRoot {
-		return errNotMounted(r.to.dir, "a file system at "+r.records.MountPoint)
+	point, err := checkMount(r.root.real, r.records.MountPoint, r.FreshRoot)
+	if err != nil {
+		return err
 	}
 	listed := map[string]bool{}
 	for _, e := range entries {
 		if e.IsDir() && e.Path != "" {
-			listed[filepath.Join(r.real, e.Path)] = true
+			listed[filepath.Join(r.root.real, e.Path)] = true
 		}
 	}
 	var inner []string

@@ -66,9 +66,7 @@ type Host struct {
 	// of a source. Both may return "".
 	DataDir   func(destination string) string
 	CacheFile func(key string) string
-	// Confine refuses a path that leads out of the directories of a forced command. It is nil without one.
-	Confine func(path string) error
-	key     *Key
+	key       *Key // of a forced command, or nil
 }
 
 // The exit codes of rsync that gatesync uses.

@@ -20,10 +20,11 @@ import (
 func (r *receiver) change(extras []*extra) error {
 	var added []*item
 	for _, it := range r.items {
-		if it.needsContent() {
-			if r.arriving += it.Size; it.old == nil {
-				added = append(added, it)
-			}
+		if it.needsContent() && it.old == nil {
+			added = append(added, it)
+		}
+		if it.needsContent() && (!r.resumes || !r.isLeftWhole(it)) {
+			r.arriving += it.Size
 		}
 	}
 	if r.DeleteBefore {
@@ -255,7 +256,7 @@ func (r *receiver) finishDirs() {
 
 // reportUncopied reports the hard links and attributes that the options ask for, and that the destination lacks.
 func (r *receiver) reportUncopied() {
-	top := r.real + "/"
+	top := r.root.real + "/"
 	for _, it := range r.items {
 		if it.dropped() {
 			continue

@@ -29,7 +29,6 @@ type receiver struct {
 	summer  summer
 
 	to           destination
-	real         string // the absolute path of to.dir
 	root         *root
 	stagedPrefix string               // begins the names of staged files
 	touched      map[string]*existing // the directories that were written to; not nil: as one was before it was made writable
@@ -60,7 +59,7 @@ func (s session) receive() error {
 	if len(entries) > 0 || strings.HasSuffix(s.Destination, "/") {
 		r := &receiver{
 			session: s, listing: l, byPath: make(map[string]*item, len(entries)), summer: newSummer(), touched: map[string]*existing{},
-			root: &root{dirs: map[string]*os.File{}, followed: map[string]bool{}},
+			root: &root{dirs: map[string]*os.File{}, followed: map[string]bool{}, key: s.host.key},
 			id:   saved.RunAt(time.Now()), saved: map[string]savings{}, backups: map[string]bool{},
 		}
 		if err := r.run(entries); err != nil {
@@ -130,11 +129,11 @@ func (r *receiver) run(entries []Entry) error {
 
 // open finds the destination and its records, and creates it if it is missing.
 func (r *receiver) open(entries []Entry) (err error) {
-	if r.to, err = r.locate(entries); err != nil {
+	if r.to, err = r.destinationOf(entries); err != nil {
 		return err
 	}
 	key, err := filepath.Abs(r.to.dir)
-	if err != nil {
+	if err = cmp.Or(err, r.host.key.check(r.to.dir)); err != nil {
 		return err
 	}
 	if r.data, err = r.openDataDir(key); err != nil {
@@ -145,7 +144,7 @@ func (r *receiver) open(entries []Entry) (err error) {
 	}
 	machine, _ := os.Hostname() // it only tells the users of a shared mount apart
 	r.stagedPrefix = fmt.Sprintf("%s-copy-%x", manifest.MarkerDir, sumOf(machine + cmp.Or(r.data.path, rand.Text()))[:4])
-	r.real, r.records = realpath.Of(r.to.dir), readCache[records](r.data.records)
+	r.root.real, r.records = realpath.Of(r.to.dir), readCache[records](r.data.records)
 	if r.records.Brought == nil {
 		r.records.Brought, r.dirty = map[string]brought{}, true
 		err = r.inheritPushes(key, entries)
@@ -160,7 +159,7 @@ func (r *receiver) open(entries []Entry) (err error) {
 			return err
 		}
 	}
-	if r.root.top, err = openAt(unix.AT_FDCWD, r.to.dir, unix.O_PATH|unix.O_DIRECTORY, true); err != nil {
+	if r.root.top, err = r.host.key.open(pathTo(r.to.dir, true), unix.O_PATH|unix.O_DIRECTORY); err != nil {
 		return fmt.Errorf("%s: %w", r.to.dir, err)
 	}
 	return nil
@@ -172,7 +171,7 @@ func (r *receiver) create(entries []Entry) (err error) {
 		mode &= fs.FileMode(r.Chmod.Apply(entries[0].Mode, true, r.host.Umask)) | 0o700
 	}
 	if !r.DryRun {
-		err = r.to.create(r.MakePath, mode)
+		err = r.to.create(r.host.key, r.MakePath, mode)
 	}
 	if err == nil && r.to.rename == "" {
 		r.report(Event{What: Created, Text: strings.TrimRight(r.to.dir, "/")})

@@ -27,6 +27,12 @@ func (r *receiver) findCut() {
 	}
 }
 
+// isLeftWhole reports whether a cut run has left all bytes of an item in the data directory.
+func (r *receiver) isLeftWhole(it *item) bool {
+	left, _, err := look(unix.AT_FDCWD, r.partial(it), false)
+	return err == nil && left.Size == it.Size
+}
+
 // resume finds what earlier runs have staged, and gets the sums of the files that may be complete.
 func (s *stager) resume() error {
 	if s.data.path != "" && slices.ContainsFunc(s.items, (*item).needsContent) {

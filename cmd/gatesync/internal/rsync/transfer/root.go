@@ -28,7 +28,7 @@ type root struct {
 	dirs     map[string]*os.File
 	followed map[string]bool // the links that -K keeps
 	key      *Key            // of a forced command, or nil
-	real     string          // with a key: the path of top
+	real     string          // the real path of top
 }
 
 func (r *root) dir(path string) (int, error) {
@@ -39,15 +39,14 @@ func (r *root) dir(path string) (int, error) {
 		return fd(r.top), nil
 	case path == asideDir:
 		return fd(r.aside), nil
-	case r.key != nil && r.followed[path] && r.key.check(r.real+"/"+path) != nil:
-		return 0, fs.ErrPermission
 	case r.dirs[path] == nil:
 		above, name := split(path)
 		at, err := r.dir(above)
 		if err != nil {
 			return 0, err
 		}
-		if r.dirs[path], err = openAt(at, name, unix.O_PATH|unix.O_DIRECTORY, r.followed[path]); err != nil {
+		l := location{at, r.real + "/" + above + "/", name, r.followed[path]}
+		if r.dirs[path], err = r.key.open(l, unix.O_PATH|unix.O_DIRECTORY); err != nil {
 			return 0, err
 		}
 	}
@@ -100,7 +99,7 @@ func (r *root) look(path string) (*existing, error) {
 
 func (r *root) open(path string, flags int) (f *os.File, err error) {
 	err = r.at(path, func(dir int, name string) (err error) {
-		f, _, err = openRegular(dir, name, flags, false)
+		f, _, err = regular(openAt(dir, name, flags|unix.O_NONBLOCK, false))
 		return err
 	})
 	return f, err
@@ -108,7 +107,7 @@ func (r *root) open(path string, flags int) (f *os.File, err error) {
 
 func (r *root) names(path string) (names []string, err error) {
 	err = r.at(path, func(at int, name string) error {
-		dir, found, err := readNames(at, name, false)
+		dir, found, err := r.key.readNames(location{dir: at, name: name})
 		release(dir)
 		names = found
 		return err

@@ -91,10 +91,10 @@ func (r *receiver) saveIn(dataDir string, entries []*existing, edited, leaving b
 	if !r.restores && cost <= limit {
 		budget.Trim(limit-cost, r.id, time.Now())
 	}
-	origin := saved.Origin{Destination: []byte(r.real), KeepDirLinks: r.KeepDirLinks, InPlace: r.InPlace}
+	origin := saved.Origin{Destination: []byte(r.root.real), KeepDirLinks: r.KeepDirLinks, InPlace: r.InPlace}
 	batch, err := store.Begin(saved.Batch{Run: r.id, Edited: edited, Cost: cost}, origin)
 	if err == nil {
-		keeper{receiver: r}.keepIn(batch.Files(), entries, leaving)
+		keeper{receiver: r}.keepIn(batch.Files(), nil, entries, leaving)
 	}
 	for _, old := range entries {
 		if old.unsaved = cmp.Or(err, old.unsaved); isFull(old.unsaved) {
@@ -137,7 +137,7 @@ func sameDisk(a, b string) bool {
 
 // arrivingOn returns how many bytes the run has yet to write to the file system of a directory.
 func (r *receiver) arrivingOn(dir string) int64 {
-	if r.arriving > 0 && sameDisk(dir, r.real) {
+	if r.arriving > 0 && sameDisk(dir, r.root.real) {
 		return r.arriving
 	}
 	return 0
@@ -152,7 +152,7 @@ func (r *receiver) makeRoom(overQuota bool) {
 		}
 		budget := saved.Store(dir).Budget()
 		limit := budget.Limit(r.arrivingOn(dir))
-		if overQuota && sameDisk(dir, r.real) {
+		if overQuota && sameDisk(dir, r.root.real) {
 			limit = 0
 		} else if limit < 0 {
 			limit = budget.Limit(0)

@@ -94,20 +94,12 @@ func (c *scanner) unreadable(disk string, err error) {
 	c.report.text(Failed, `cannot read "%s": %v`, disk, err)
 }
 
-// mayRead refuses a path that leads out of the directories of a forced command.
-func (s session) mayRead(disk string) error {
-	if s.host.Confine == nil {
-		return nil
-	}
-	return s.host.Confine(disk)
-}
-
-// mayReach is mayRead for the way from top through names. The way may begin above the allowed directories, but must not leave them.
+// mayReach checks the way from top through names. The way may begin above the allowed directories, but must not leave them.
 func (s session) mayReach(top string, names []string) error {
-	refusal := s.mayRead(top + ".")
+	refusal := s.host.key.check(top + ".")
 	for _, name := range names {
 		inside := refusal == nil
-		if refusal = s.mayRead(top + name); inside && refusal != nil {
+		if refusal = s.host.key.check(top + name); inside && refusal != nil {
 			break
 		}
 		top += name + "/"
@@ -116,20 +108,18 @@ func (s session) mayReach(top string, names []string) error {
 }
 
 // lookAt describes an operand. A link that is not followed may lead anywhere.
-func (s session) lookAt(op operand, disk string, follow bool) (Entry, stamp, error) {
-	if e, st, _ := look(unix.AT_FDCWD, disk, false); e.IsLink() && !follow { // the second look reports errors
-		return e, st, s.mayReach(op.top, op.names[:len(op.names)-1])
+func (s session) lookAt(op operand, l location) (Entry, stamp, error) {
+	e, st, err := s.host.key.look(l)
+	if e.IsLink() {
+		op.names = op.names[:len(op.names)-1]
 	}
-	if err := s.mayReach(op.top, op.names); err != nil {
-		return Entry{}, stamp{}, err
-	}
-	return look(unix.AT_FDCWD, disk, follow)
+	return e, st, cmp.Or(s.mayReach(op.top, op.names), err)
 }
 
 func (c *scanner) operand(op operand) error {
 	path := strings.Join(op.names, "/")
 	disk, follow := cmp.Or(op.top+path, "."), op.contents || c.CopyLinks
-	e, st, err := c.lookAt(op, disk, follow)
+	e, st, err := c.lookAt(op, pathTo(disk, follow))
 	if err == nil && op.contents && !e.IsDir() {
 		err = unix.ENOTDIR
 	}
@@ -160,7 +150,7 @@ func (c *scanner) operand(op operand) error {
 		return nil
 	}
 	if o := c.add(e, st, in, "", disk); e.IsDir() && (c.Recursive || op.contents) {
-		return c.descend(o, st.ID, in, unix.AT_FDCWD, disk, follow)
+		return c.descend(o, st.ID, in, pathTo(disk, follow))
 	}
 	return nil
 }
@@ -210,13 +200,10 @@ func (c *scanner) enter(parent *folder, disk, path string, id identity) (f *fold
 // readRules reads a file of rules. It counts as missing in a directory that may not be searched, or that the host refuses.
 func (s session) readRules(name string) ([]byte, error) {
 	dir, _ := filepath.Split(name)
-	if _, err := os.Lstat(name); err != nil || s.mayRead(dir+".") != nil {
+	if _, err := os.Lstat(name); err != nil || s.host.key.check(dir+".") != nil {
 		return nil, fs.ErrNotExist
 	}
-	if err := s.mayRead(name); err != nil {
-		return nil, err
-	}
-	f, _, err := openRegular(unix.AT_FDCWD, name, unix.O_RDONLY, true)
+	f, _, err := regular(s.host.key.open(pathTo(name, true), unix.O_RDONLY|unix.O_NONBLOCK))
 	if err != nil {
 		return nil, err
 	}
@@ -263,14 +250,14 @@ func (c *scanner) add(e Entry, st stamp, in *folder, dir, name string) *offer {
 	return o
 }
 
-// descend lists the directory o, which has a name in the open directory at.
-func (c *scanner) descend(o *offer, id identity, in *folder, at int, name string, follow bool) (err error) {
+// descend lists the directory o, which is at l.
+func (c *scanner) descend(o *offer, id identity, in *folder, l location) (err error) {
 	if _, last := split(o.Path); last != "" {
 		if in, err = c.enter(in, in.disk+last+"/", o.Path, id); err != nil {
 			return err
 		}
 	}
-	dir, names, err := readNames(at, name, follow)
+	dir, names, err := c.host.key.readNames(l)
 	defer release(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		c.report(Event{What: Vanished, Text: o.Path})
@@ -292,10 +279,9 @@ func (c *scanner) descend(o *offer, id identity, in *folder, at int, name string
 func (c *scanner) child(in *folder, at int, name string) error {
 	e, st, err := look(at, name, false)
 	vanished := errors.Is(err, fs.ErrNotExist)
-	if e.IsLink() && c.CopyLinks {
-		if err = c.mayRead(in.disk + name); err == nil {
-			e, st, err = look(at, name, true)
-		}
+	l := location{at, in.disk, name, e.IsLink() && c.CopyLinks}
+	if l.follow {
+		e, st, err = c.host.key.look(l)
 		if err == nil && in.liesIn(st.ID) {
 			err = unix.ELOOP
 		}
@@ -313,7 +299,7 @@ func (c *scanner) child(in *folder, at int, name string) error {
 		c.unreadable(in.disk+name, err)
 	default:
 		if o := c.add(e, st, in, in.disk, name); e.IsDir() && c.Recursive && (!c.OneFileSystem || st.ID.Dev == in.id.Dev) {
-			return c.descend(o, st.ID, in, at, name, c.CopyLinks)
+			return c.descend(o, st.ID, in, l)
 		}
 	}
 	return nil
@@ -322,8 +308,8 @@ func (c *scanner) child(in *folder, at int, name string) error {
 func (f *folder) liesIn(id identity) bool { return f != nil && (f.id == id || f.parent.liesIn(id)) }
 
 // readNames opens and lists a directory. Release it also after an error.
-func readNames(at int, name string, follow bool) (dir *os.File, names []string, err error) {
-	if dir, err = openAt(at, name, unix.O_RDONLY|unix.O_DIRECTORY, follow); err == nil {
+func (k *Key) readNames(l location) (dir *os.File, names []string, err error) {
+	if dir, err = k.open(l, unix.O_RDONLY|unix.O_DIRECTORY); err == nil {
 		names, err = dir.Readdirnames(0)
 	}
 	return dir, names, err

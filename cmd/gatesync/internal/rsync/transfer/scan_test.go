@@ -1,15 +1,12 @@
 package transfer
 
 import (
-	"errors"
-	"os"
 	"os/exec"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/filter"
-	"github.com/gatesync/gatesync/internal/base/realpath"
 )
 
 func runScript(t *testing.T, script string) string {
@@ -22,10 +19,10 @@ func runScript(t *testing.T, script string) string {
 }
 
 // copyAndCount copies recursively, and counts the events by their kinds.
-func copyAndCount(t *testing.T, o Options, confine func(string) error) (map[What]int, error) {
+func copyAndCount(t *testing.T, o Options, key *Key) (map[What]int, error) {
 	t.Helper()
 	data, counts := t.TempDir(), map[What]int{}
-	host := Host{DataDir: func(string) string { return data }, CacheFile: func(string) string { return "" }, Confine: confine}
+	host := Host{DataDir: func(string) string { return data }, CacheFile: func(string) string { return "" }, key: key}
 	o.Recursive, o.Links = true, true
 	var mu sync.Mutex
 	_, err := Local(t.Context(), o, host, func(e Event) {
@@ -39,14 +36,6 @@ func copyAndCount(t *testing.T, o Options, confine func(string) error) (map[What
 func TestSenderReadsOnlyWhatTheHostAllows(t *testing.T) {
 	t.Chdir(t.TempDir())
 	runScript(t, `mkdir -p in/d; touch in/d/f private; echo '- f' >rules; ln -s .. in/out; ln -s d in/near; ln -s ../rules in/far`)
-	confine := func(path string) error {
-		for _, allowed := range []string{"/in/", "/to/"} {
-			if strings.HasPrefix(realpath.Of(path)+"/", realpath.Of(".")+allowed) {
-				return nil
-			}
-		}
-		return os.ErrPermission
-	}
 	for _, c := range []struct {
 		source   string
 		o        Options
@@ -67,18 +56,11 @@ func TestSenderReadsOnlyWhatTheHostAllows(t *testing.T) {
 	} {
 		runScript(t, "rm -rf to; mkdir to")
 		c.o.Sources, c.o.Destination = []string{c.source}, "to/"
-		counts, err := copyAndCount(t, c.o, confine)
+		counts, err := copyAndCount(t, c.o, keyFor("in", "to"))
 		got := runScript(t, `find to ! -type d -printf '%P\n' | sort`)
 		if got != c.want || counts[Failed] != c.failures || c.ends != (err != nil) {
 			t.Errorf("%+v: copied %q with %d failures: %v", c, got, counts[Failed], err)
 		}
-	}
-}
-
-func TestSenderAsksTheHostAgainWhenItOpensAFile(t *testing.T) {
-	x := sender{session: session{peer: &stream{ctx: t.Context()}, host: Host{Confine: func(string) error { return os.ErrPermission }}}}
-	if _, _, err := x.open(&offer{Entry: Entry{Path: "f"}, in: &folder{}}); !errors.Is(err, os.ErrPermission) {
-		t.Error(err)
 	}
 }
 

@@ -193,15 +193,10 @@ func (x *sender) open(o *offer) (_ *os.File, st unix.Stat_t, err error) {
 		return nil, st, err
 	}
 	_, name := split(o.Path)
-	if x.in != o.in || x.CopyLinks {
-		if err := x.mayRead(o.in.disk + name); err != nil {
-			return nil, st, err
-		}
-	}
 	if x.in != o.in {
 		release(x.dir)
 		x.in = nil
-		if x.dir, err = openAt(unix.AT_FDCWD, o.in.disk+".", unix.O_PATH|unix.O_DIRECTORY, true); err != nil {
+		if x.dir, err = x.host.key.open(pathTo(o.in.disk+".", true), unix.O_PATH|unix.O_DIRECTORY); err != nil {
 			return nil, st, err
 		}
 		if err := unix.Fstat(fd(x.dir), &st); err != nil || stampOf(&st).ID != o.in.id {
@@ -209,7 +204,7 @@ func (x *sender) open(o *offer) (_ *os.File, st unix.Stat_t, err error) {
 		}
 		x.in = o.in
 	}
-	return openRegular(fd(x.dir), name, unix.O_RDONLY, x.CopyLinks)
+	return regular(x.host.key.open(location{fd(x.dir), o.in.disk, name, x.CopyLinks}, unix.O_RDONLY|unix.O_NONBLOCK))
 }
 
 // hasWriter reports whether the kernel knows of a program that has the file open for writing.

@@ -256,7 +256,7 @@ func (r *receiver) beside(path string) string {
 // stagedPath returns where an item is staged, and makes that directory.
 func (s *stager) stagedPath(it *item) (string, error) {
 	if dir, _ := split(it.Path); s.InPlace && it.existed() && s.root.aside != nil { // --inplace leaves the directory alone
-		if dir = s.real + "/" + dir; sameDisk(dir, s.data.path) || oldkernel.Access(dir, unix.W_OK) != nil {
+		if dir = s.root.real + "/" + dir; sameDisk(dir, s.data.path) || oldkernel.Access(dir, unix.W_OK) != nil {
 			return join(asideDir, s.hidden(it.Path)), nil
 		}
 	}

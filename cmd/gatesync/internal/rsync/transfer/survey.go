@@ -20,7 +20,7 @@ func (r *receiver) survey(entries []Entry) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.to.dir, err)
 	}
-	outside := &item{umask: umaskIn(r.real, r.host.Umask)}
+	outside := &item{umask: umaskIn(r.root.real, r.host.Umask)}
 	if top != nil {
 		outside.Entry = top.Entry
 		outside.group = groupIn(outside, top.GID, uint32(os.Getegid()))
@@ -82,7 +82,7 @@ func (r *receiver) admit(it, in *item) {
 			it.group = groupIn(it, in.group, uint32(os.Getegid()))
 		}
 		if it.IsDir() && it.existed() && !r.Perms {
-			it.umask = umaskIn(r.real+"/"+it.Path, r.host.Umask)
+			it.umask = umaskIn(r.root.real+"/"+it.Path, r.host.Umask)
 		}
 	}
 }
@@ -163,8 +163,8 @@ func (s *sweep) scope(dir string) (scope filter.Scope, err error) {
 	} else if scope, err = s.scope(above); err != nil {
 		return scope, err
 	}
-	scope, err = scope.Enter(filepath.Join(s.real, dir), func(name string) ([]byte, error) {
-		path, _ := filepath.Rel(s.real, name) // "" is no file of rules
+	scope, err = scope.Enter(filepath.Join(s.root.real, dir), func(name string) ([]byte, error) {
+		path, _ := filepath.Rel(s.root.real, name) // "" is no file of rules
 		if content, ok := s.listing.RuleFiles[path]; ok && s.DeleteAfter && s.byPath[path] != nil && !s.byPath[path].skipped {
 			return content, nil
 		}
@@ -195,7 +195,7 @@ func (s *sweep) directory(dir extra, doomed bool) (emptied bool) {
 		switch _, name := split(old.Path); {
 		case s.root.ignores(old.Path, false), scope.Excludes(q):
 		case isOwn(name):
-			if doomed || !isMarkerOrStaging(s.real+"/"+dir.Path+"/", name, old.Entry) {
+			if doomed || !isMarkerOrStaging(s.root.real+"/"+dir.Path+"/", name, old.Entry) {
 				s.report.text(Warned, "%s is not deleted, because gatesync reserves its name", old.Path)
 			}
 		case q.IsDir && s.OneFileSystem && old.stamp.ID.Dev != dir.stamp.ID.Dev:

@@ -1,0 +1,47 @@
+package transfer
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/oldernode"
+	"github.com/gatesync/gatesync/internal/state/saved"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// NarrowPush makes the directory that a pusher has asked for the only tree.
+func (k *Key) NarrowPush(cfg *target.ReceiverConfig, asked string, hello *pb.PushHello) (err error) {
+	asked = cmp.Or(asked, oldernode.AskedTree(k.Command))
+	_, path, _ := strings.Cut(strings.Split(asked, ",")[0], "=")
+	if same := slices.Equal(k.Flags, []string{asked}); asked == "" || same && k.Command == "" {
+		return nil
+	} else if same {
+		path = k.Trees[0].Path
+	}
+	path = k.anchor(path)
+	if err = k.choose(path); err != nil {
+		return err
+	}
+	if path, err = k.resolve(path, true); err != nil {
+		return err
+	}
+	cfg.Trees = []config.Tree{k.tree}
+	unmounted := k.checkMount(filepath.Join(k.DataDir, saved.Below), hello.GetFresh(), hello.GetDryRun())
+	dir, below := strings.CutPrefix(path, k.top)
+	if !below {
+		return nil // the marker of a whole tree shows a missing mount
+	}
+	if k.ignores(path, true) {
+		return fmt.Errorf("the forced command of this key ignores %s; name another path", path)
+	}
+	tree := &cfg.Trees[0]
+	cfg.DataDir, cfg.Subdirectory, tree.Path = k.dataDir(path), true, path
+	tree.Preset, tree.Ignore = manifest.RulesBelow(tree.Preset, tree.Ignore, manifest.Path(dir))
+	return unmounted
+}
