@@ -13,7 +13,7 @@ import (
 const maxEntries = 20_000_000
 
 // checkList refuses a list unless each entry has a plain name in a directory that was listed before it.
-func checkList(entries []Entry) error {
+func checkList(entries []*Entry) error {
 	isDir := make(map[string]bool, len(entries))
 	for i, e := range entries {
 		dir, name := split(e.Path)
@@ -39,7 +39,7 @@ type request struct {
 }
 
 // checkRequested refuses entries that a pull has not asked for, or has excluded. The list has passed checkList.
-func (o Options) checkRequested(entries []Entry) error {
+func (o Options) checkRequested(entries []*Entry) error {
 	operands, err := o.operands()
 	if err != nil {
 		return err

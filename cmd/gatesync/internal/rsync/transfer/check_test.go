@@ -10,9 +10,9 @@ import (
 )
 
 // list reads words like "file", "link@", "dir/", and "dir/+" for a complete directory. "/" is the top.
-func list(words string) (entries []Entry) {
+func list(words string) (entries []*Entry) {
 	for word := range strings.FieldsSeq(words) {
-		e := Entry{Mode: unix.S_IFREG, Size: 1}
+		e := &Entry{Mode: unix.S_IFREG, Size: 1}
 		word, e.Complete = strings.CutSuffix(word, "+")
 		if e.Path = strings.TrimRight(word, "/@"); strings.HasSuffix(word, "/") {
 			e.Mode = unix.S_IFDIR
@@ -55,7 +55,7 @@ func TestPullTakesOnlyWhatItHasAskedFor(t *testing.T) {
 func TestGuardHoldsAWrongSourceAgainAndLetsNamedDeletionsPass(t *testing.T) {
 	extras := func(named bool) (all []*extra) {
 		for _, e := range list(strings.Repeat("a.xml ", 21)) {
-			all = append(all, &extra{existing: &existing{Entry: e}, named: named})
+			all = append(all, &extra{existing: &existing{Entry: *e}, named: named})
 		}
 		return all
 	}
@@ -65,7 +65,7 @@ func TestGuardHoldsAWrongSourceAgainAndLetsNamedDeletionsPass(t *testing.T) {
 		if !m.judge([]*item{wrong}, extras(false), true) {
 			t.Errorf("run %d of a wrong source deletes", run)
 		}
-		wrong.old = &existing{Entry: wrong.Entry}
+		wrong.old = &existing{Entry: *wrong.Entry}
 	}
 	if m.judge(nil, extras(true), true) {
 		t.Error("named deletions are held")

@@ -22,7 +22,7 @@ type destination struct {
 }
 
 // destinationOf decides whether the last argument is a directory or the new name of a single entry.
-func (o Options) destinationOf(entries []Entry) (destination, error) {
+func (o Options) destinationOf(entries []*Entry) (destination, error) {
 	info, err := os.Stat(o.Destination)
 	dir, name := filepath.Split(o.Destination)
 	isName := name != "" && name != "." && name != ".."
@@ -57,7 +57,7 @@ func (d destination) create(key *Key, parents bool, mode fs.FileMode) error {
 
 // checkOverlap refuses a local copy that would delete in one of its own sources.
 func (r *receiver) checkOverlap() error {
-	if !r.local || !r.Delete || r.Listed {
+	if r.local == nil || !r.Delete || r.Listed {
 		return nil
 	}
 	for _, source := range r.Sources {

@@ -35,7 +35,7 @@ func checkMount(dir, earlier string, fresh bool) (string, error) {
 }
 
 // checkMounts refuses a copy into a file system that an earlier run has seen and that is missing. It records the present ones.
-func (r *receiver) checkMounts(entries []Entry) error {
+func (r *receiver) checkMounts(entries []*Entry) error {
 	point, err := checkMount(r.root.real, r.records.MountPoint, r.FreshRoot)
 	if err != nil {
 		return err

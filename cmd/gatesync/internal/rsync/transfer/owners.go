@@ -54,7 +54,7 @@ func localIDs(names map[uint32]string, forced *uint32, lookup func(name string) 
 }
 
 // assignOwners gives the entries the ids that they get here. Only root sets owners, and other users set only their own groups.
-func (s session) assignOwners(entries []Entry, l listing) error {
+func (s session) assignOwners(entries []*Entry, l listing) error {
 	uid, gid, err := config.ParseOwner(s.Chown)
 	if err != nil {
 		return fmt.Errorf("--chown=%s: %w", s.Chown, err)
@@ -70,8 +70,7 @@ func (s session) assignOwners(entries []Entry, l listing) error {
 	if !root && (uid != nil && int(*uid) != os.Geteuid() || gid != nil && !slices.Contains(own, int(*gid))) {
 		s.report.text(Warned, "--chown=%s needs root at the destination, and is applied only as far as this user may", s.Chown)
 	}
-	for i := range entries {
-		e := &entries[i]
+	for _, e := range entries {
 		if e.UID = user(e.UID); !s.Owner || !root {
 			e.UID = anyID
 		}

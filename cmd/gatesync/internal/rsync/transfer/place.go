@@ -41,6 +41,7 @@ func (r *receiver) change(extras []*extra) error {
 	}
 	s.clean(err != nil && (r.peer.ctx.Err() != nil || WithCode(ExitFileIO, err).Code != ExitFileIO))
 	if r.dirty {
+		r.records.compact()
 		writeCache(r.data.records, r.records)
 	}
 	r.reportSaved()
@@ -118,7 +119,7 @@ func (r *receiver) delete(extras []*extra) {
 func (r *receiver) remove(old *existing) error {
 	err := r.root.remove(old.Path, old.IsDir())
 	if err == nil {
-		delete(r.records.Brought, old.Path)
+		r.records.Brought[old.Path] = brought{}
 		delete(r.touched, old.Path)
 		r.dirty = true
 	}
@@ -147,7 +148,7 @@ func (s *stager) placeAll() {
 					s.fail(it, err)
 				}
 			case !it.IsDir():
-				s.warn(it.Path, s.root.set(it.Path, it.Entry, it.change))
+				s.warn(it.Path, s.root.set(it.Path, *it.Entry, it.change))
 			}
 		}
 	}
@@ -155,7 +156,7 @@ func (s *stager) placeAll() {
 
 // openDir gives a directory its access before files appear in it. It stays writable until finishDirs, which reports errors.
 func (r *receiver) openDir(it *item) {
-	if e := it.Entry; it.change&^NewTime != 0 {
+	if e := *it.Entry; it.change&^NewTime != 0 {
 		e.Mode |= 0o700
 		_ = r.root.set(it.Path, e, NewMode|NewOwner|NewGroup)
 	}
@@ -192,8 +193,8 @@ func (s *stager) place(it *item) error {
 		return err
 	}
 	b := brought{Sum: it.sum}
-	if now, _ := s.root.look(it.Path); now != nil && s.Times { // another write would have changed the time
-		if it.stamp.CTime = now.stamp.CTime; it.stamp == now.stamp {
+	if now, _ := s.root.look(it.Path); now != nil && s.Times && it.stamp != nil { // another write would have changed the time
+		if it.stamp.CTime = now.stamp.CTime; *it.stamp == now.stamp {
 			b.Stamp = now.stamp
 		}
 	}
@@ -204,10 +205,10 @@ func (s *stager) place(it *item) error {
 // stageNode makes a link, a FIFO or a socket beside its place.
 func (s *stager) stageNode(it *item) error {
 	it.staged = s.beside(it.Path)
-	err := cmp.Or(s.root.remove(it.staged, false), makeNode(s.root, it.staged, it.Entry))
+	err := cmp.Or(s.root.remove(it.staged, false), makeNode(s.root, it.staged, *it.Entry))
 	if err == nil {
 		s.files[it] = it.staged
-		s.warn(it.Path, s.root.set(it.staged, it.Entry, s.allAttributes(it.Entry)))
+		s.warn(it.Path, s.root.set(it.staged, *it.Entry, s.allAttributes(*it.Entry)))
 	}
 	return err
 }
@@ -239,7 +240,7 @@ func (s *stager) overwrite(it *item, old *existing) error {
 		return errors.Join(err, to.Close())
 	}
 	size, err := io.Copy(to, from)
-	return cmp.Or(err, to.Truncate(size), s.root.set(it.Path, it.Entry, s.allAttributes(it.Entry)), to.Sync(), to.Close())
+	return cmp.Or(err, to.Truncate(size), s.root.set(it.Path, *it.Entry, s.allAttributes(*it.Entry)), to.Sync(), to.Close())
 }
 
 // finishDirs sets the final attributes of the directories, the deepest first.
@@ -247,7 +248,7 @@ func (r *receiver) finishDirs() {
 	for _, it := range slices.Backward(r.items) {
 		if _, touched := r.touched[it.Path]; it.IsDir() && !it.dropped() && (touched || it.change != 0) {
 			// Like rsync, it does not complain if it cannot put back the time of another user's directory.
-			if err := r.root.set(it.Path, it.Entry, r.allAttributes(it.Entry)); it.change != 0 {
+			if err := r.root.set(it.Path, *it.Entry, r.allAttributes(*it.Entry)); it.change != 0 {
 				r.warn(it.Path, err)
 			}
 		}

@@ -17,7 +17,7 @@ type existing struct {
 
 // item is an entry of the source, with the owner and mode that it gets here.
 type item struct {
-	Entry
+	*Entry  // in a local copy the sender has it too, and reads only its path and kind
 	index   int
 	shown   string    // its path at the source
 	old     *existing // nil if there is nothing
@@ -28,7 +28,7 @@ type item struct {
 
 	umask, group uint32 // for new entries in a directory, once it has its attributes
 	staged       string // the path of its complete new content
-	stamp        stamp  // of that file
+	stamp        *stamp // of that file
 }
 
 // existed reports whether the destination has an entry of the same kind.
@@ -143,8 +143,8 @@ func (o Options) changeOf(it *item) (c Change) {
 		when(o.Checksum || it.mayBeEqual() && it.Sec == it.old.Sec && !it.isEqual(), NewContent)
 		when(it.Size != it.old.Size, NewSize)
 	}
-	when(o.keepsTime(it.Entry) && it.Sec != it.old.Sec, NewTime)
-	when(!o.keepsTime(it.Entry) && c&Written != 0, TimeNow)
+	when(o.keepsTime(*it.Entry) && it.Sec != it.old.Sec, NewTime)
+	when(!o.keepsTime(*it.Entry) && c&Written != 0, TimeNow)
 	when(!it.IsLink() && it.Mode != it.old.Mode, NewMode)
 	when(it.UID != anyID && it.UID != it.old.UID, NewOwner)
 	when(it.GID != anyID && it.GID != it.old.GID, NewGroup)

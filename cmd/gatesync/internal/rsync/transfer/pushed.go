@@ -15,7 +15,7 @@ import (
 
 // inheritPushes takes over the records of pushes, as older releases made them for the same command line. Those belong
 // to the absolute destination, or to a directory directly in it.
-func (r *receiver) inheritPushes(destination string, entries []Entry) error {
+func (r *receiver) inheritPushes(destination string, entries []*Entry) error {
 	roots := []string{""}
 	for _, e := range entries {
 		if e.IsDir() && entries[0].Path != "" && !strings.Contains(e.Path, "/") {

@@ -53,7 +53,7 @@ func (s session) receive() error {
 	}
 	var totals Totals
 	for _, e := range entries {
-		totals.Add(e)
+		totals.Add(*e)
 	}
 	s.report(Event{What: Listed, Totals: &totals})
 	if len(entries) > 0 || strings.HasSuffix(s.Destination, "/") {
@@ -69,20 +69,19 @@ func (s session) receive() error {
 	return s.peer.send(message{Ask: askNothing})
 }
 
-func (s session) readList() (entries []Entry, _ listing, err error) {
+func (s session) readList() (entries []*Entry, _ listing, err error) {
 	var m message
-	var batches [][]Entry
-	for count := 0; m.Listing == nil; {
+	for m.Listing == nil {
 		if m, err = s.peer.receive(); err != nil {
 			return nil, listing{}, err
 		}
-		batches = append(batches, m.Entries)
-		if count += len(m.Entries); count > maxEntries {
+		if entries = append(entries, m.Entries...); len(entries) > maxEntries {
 			return nil, listing{}, Errorf(ExitUnsupported, "the source has more than %d entries; copy it in parts", maxEntries)
 		}
 	}
-	entries = slices.Concat(batches...)
-	if err = checkList(entries); err == nil && s.Pull {
+	if s.local != nil {
+		entries = <-s.local
+	} else if err = checkList(entries); err == nil && s.Pull {
 		err = s.checkRequested(entries)
 	}
 	if err == nil {
@@ -91,7 +90,7 @@ func (s session) readList() (entries []Entry, _ listing, err error) {
 	return entries, *m.Listing, err
 }
 
-func (r *receiver) run(entries []Entry) error {
+func (r *receiver) run(entries []*Entry) error {
 	defer func() {
 		r.root.close()
 		release(r.data.lock)
@@ -128,7 +127,7 @@ func (r *receiver) run(entries []Entry) error {
 }
 
 // open finds the destination and its records, and creates it if it is missing.
-func (r *receiver) open(entries []Entry) (err error) {
+func (r *receiver) open(entries []*Entry) (err error) {
 	if r.to, err = r.destinationOf(entries); err != nil {
 		return err
 	}
@@ -144,7 +143,7 @@ func (r *receiver) open(entries []Entry) (err error) {
 	}
 	machine, _ := os.Hostname() // it only tells the users of a shared mount apart
 	r.stagedPrefix = fmt.Sprintf("%s-copy-%x", manifest.MarkerDir, sumOf(machine + cmp.Or(r.data.path, rand.Text()))[:4])
-	r.root.real, r.records = realpath.Of(r.to.dir), readCache[records](r.data.records)
+	r.root.real, r.records = realpath.Of(r.to.dir), readCache(r.data.records)
 	if r.records.Brought == nil {
 		r.records.Brought, r.dirty = map[string]brought{}, true
 		err = r.inheritPushes(key, entries)
@@ -154,7 +153,7 @@ func (r *receiver) open(entries []Entry) (err error) {
 		return err
 	}
 	if r.to.missing {
-		r.records.Brought, r.records.Guard, r.dirty = map[string]brought{}, guardMemory{}, true
+		r.records.Brought, r.records.table, r.records.Guard, r.dirty = map[string]brought{}, "", guardMemory{}, true
 		if err := r.create(entries); err != nil || r.DryRun {
 			return err
 		}
@@ -165,7 +164,7 @@ func (r *receiver) open(entries []Entry) (err error) {
 	return nil
 }
 
-func (r *receiver) create(entries []Entry) (err error) {
+func (r *receiver) create(entries []*Entry) (err error) {
 	mode := fs.ModePerm
 	if len(entries) > 0 && entries[0].Path == "" {
 		mode &= fs.FileMode(r.Chmod.Apply(entries[0].Mode, true, r.host.Umask)) | 0o700
@@ -224,7 +223,7 @@ func (r *receiver) compare(extras []*extra) error {
 		}
 	}
 	for _, x := range extras {
-		if r.records.Brought[x.Path].Sum != "" { // any other is an edit
+		if r.records.at(x.Path).Sum != "" { // any other is an edit
 			r.identify(x.existing)
 		}
 	}
@@ -258,7 +257,7 @@ func (r *receiver) readSums(wants []want) error {
 
 // identify sets the sum of an entry, if it can be read.
 func (r *receiver) identify(old *existing) {
-	switch known := r.records.Brought[old.Path]; {
+	switch known := r.records.at(old.Path); {
 	case old.IsLink():
 		old.sum = linkSum(old.Link)
 	case !old.IsFile() || r.peer.ctx.Err() != nil:
@@ -278,7 +277,7 @@ func (r *receiver) identify(old *existing) {
 }
 
 func (r *receiver) remember(path string, b brought) {
-	if r.records.Brought[path] != b && !r.restores {
+	if r.records.at(path) != b && !r.restores {
 		r.records.Brought[path], r.dirty = b, true
 	}
 }
@@ -327,7 +326,7 @@ func (r *receiver) permitted(extras []*extra) []*extra {
 
 func (r *receiver) announce(it *item) {
 	if !it.dropped() && (it.change != 0 || r.ListUnchanged) {
-		e := it.Entry
+		e := *it.Entry
 		e.Path = it.shown
 		r.report(Event{What: Changed, Entry: e, Change: it.change, Count: int64(len(r.items) - it.index - 1)})
 	}

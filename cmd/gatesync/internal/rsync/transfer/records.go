@@ -6,11 +6,15 @@ import (
 	"encoding/gob"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/zeebo/blake3"
 
 	"github.com/gatesync/gatesync/internal/base/oldkernel"
 	"github.com/gatesync/gatesync/vfs"
@@ -22,11 +26,13 @@ const OverlapTimeout = 5 * time.Minute
 
 // records is what a receiver remembers of a destination. Without it, a copy reads and saves more.
 type records struct {
-	Brought     map[string]brought
+	Brought     map[string]brought // overrules table; earlier releases store all paths here
 	MountPoint  string
 	InnerMounts []string // the real paths of copied directories that were mount points
 	Guard       guardMemory
 	Spare       string // the second data directory, if files were saved there
+
+	table sumTable // follows the other fields in the file; a sender has nothing else
 }
 
 // brought is the content that a path had in common with a source, and its stamp at that time.
@@ -36,19 +42,29 @@ type brought struct {
 }
 
 // readCache returns the zero value if the file is missing or damaged.
-func readCache[T records | sumTable](file string) (value T) {
-	content, err := os.ReadFile(file)
-	if err != nil || len(content) < sumSize || sumOf(content[sumSize:]) != sum(content[:sumSize]) ||
-		gob.NewDecoder(bytes.NewReader(content[sumSize:])).Decode(&value) != nil {
-		var none T
-		return none
+func readCache(file string) (c records) {
+	f, st, err := regular(os.Open(file))
+	if err != nil {
+		return records{}
 	}
-	return value
+	defer release(f)
+	var content strings.Builder
+	content.Grow(int(st.Size))
+	want, got := make([]byte, sumSize), summer{Hasher: blake3.New()}
+	_, _ = io.ReadFull(f, want) // after an error the sums differ
+	_, _ = io.Copy(io.MultiWriter(got, &content), f)
+	rest := strings.NewReader(content.String())
+	if got.take() != sum(want) || gob.NewDecoder(rest).Decode(&c) != nil {
+		return records{}
+	}
+	c.table = sumTable(content.String()[content.Len()-rest.Len():])
+	return c
 }
 
-func writeCache[T records | sumTable](file string, value T) {
+func writeCache(file string, c records) {
 	var content bytes.Buffer
-	if file != "" && gob.NewEncoder(&content).Encode(value) == nil && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
+	if file != "" && gob.NewEncoder(&content).Encode(c) == nil && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
+		content.WriteString(string(c.table))
 		_ = vfs.ReplaceFile(file, append([]byte(sumOf(content.Bytes())), content.Bytes()...), 0o600) // a copy works without it
 	}
 }

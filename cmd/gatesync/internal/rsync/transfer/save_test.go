@@ -122,9 +122,9 @@ func TestGuardCountsFilesAndReadsNoNames(t *testing.T) {
 		{70, 0, 30, false}, {69, 0, 31, true}, {1, 0, 20, false}, {1, 0, 21, true}, {1, 50, 100, true},
 	} {
 		file := list("a")[0]
-		items := append(slices.Repeat([]*item{{Entry: file, old: &existing{Entry: file}}}, c.kept),
+		items := append(slices.Repeat([]*item{{Entry: file, old: &existing{Entry: *file}}}, c.kept),
 			slices.Repeat([]*item{{Entry: file}}, c.added)...)
-		if new(guardMemory).judge(items, slices.Repeat([]*extra{{existing: &existing{Entry: file}}}, c.deleted), false) != c.hold {
+		if new(guardMemory).judge(items, slices.Repeat([]*extra{{existing: &existing{Entry: *file}}}, c.deleted), false) != c.hold {
 			t.Errorf("%+v", c)
 		}
 	}

@@ -56,28 +56,36 @@ type sender struct {
 // send lists the sources, and answers the receiver until that has finished.
 func (s session) send() error {
 	cache, began := s.host.CacheFile(fmt.Sprintf("%q %q %t", realpath.Of("."), s.Sources, s.CopyLinks)), time.Now()
-	offers, l, err := s.scan(readCache[sumTable](cache))
+	offers, l, err := s.scan(readCache(cache).table)
 	if err != nil {
 		return err
 	}
-	entries := make([]Entry, batchSize)
-	for batch := range slices.Chunk(offers, batchSize) {
-		for i, o := range batch {
-			entries[i] = o.Entry
-		}
-		if err := s.peer.queue(message{Entries: entries[:len(batch)]}); err != nil {
-			return err
-		}
-	}
-	if err := s.peer.send(message{Listing: &l}); err != nil {
+	if err := s.sendList(offers, l); err != nil {
 		return err
 	}
 	x := &sender{session: s, offers: offers, began: began, summer: newSummer(), codec: delta.NewCodec()}
 	err = x.answer()
 	if release(x.dir); x.learned && !s.DryRun {
-		writeCache(cache, tableOf(offers))
+		writeCache(cache, records{table: tableOf(offers)})
 	}
 	return err
+}
+
+func (s session) sendList(offers []*offer, l listing) error {
+	entries := make([]*Entry, len(offers))
+	for i, o := range offers {
+		entries[i] = &o.Entry
+	}
+	if s.local != nil {
+		s.local <- entries
+		entries = nil
+	}
+	for batch := range slices.Chunk(entries, batchSize) {
+		if err := s.peer.queue(message{Entries: batch}); err != nil {
+			return err
+		}
+	}
+	return s.peer.send(message{Listing: &l})
 }
 
 func (x *sender) answer() error {

@@ -40,7 +40,7 @@ type session struct {
 	host   Host
 	peer   *stream
 	report Report
-	local  bool // both ends are in this process
+	local  chan []*Entry // passes the list if both ends are in this process; otherwise nil
 }
 
 // Local copies on this machine.
@@ -53,9 +53,10 @@ func Local(ctx context.Context, o Options, host Host, report Report) (Traffic, e
 	if err := errors.Join(from.start(false, report), to.start(false, report)); err != nil {
 		return Traffic{}, err
 	}
+	list := make(chan []*Entry, 1)
 	var receiving sync.WaitGroup
-	receiving.Go(func() { to.conclude(session{o, host, to, report, true}.receive()) })
-	err := session{o, host, from, report, true}.send()
+	receiving.Go(func() { to.conclude(session{o, host, to, report, list}.receive()) })
+	err := session{o, host, from, report, list}.send()
 	from.close()
 	receiving.Wait()
 	return Traffic{from.sent.Load(), from.received.Load()}, err

@@ -126,7 +126,7 @@ func (s *stager) openBasis(it *item) (f *os.File, size int64) {
 
 // sign returns the signature of an old version, or nil.
 func (s *stager) sign(it *item) []byte {
-	if s.local && s.left[it] == nil || it.Size < minDelta || s.peer.ctx.Err() != nil {
+	if s.local != nil && s.left[it] == nil || it.Size < minDelta || s.peer.ctx.Err() != nil {
 		return nil
 	}
 	f, size := s.openBasis(it)
@@ -232,11 +232,11 @@ func (s *stager) finish(it *item, f *os.File) error {
 	if in := it.parent; it.GID == anyID && in != nil && in.change&^NewTime != 0 && in.group != st.Gid {
 		_ = f.Chown(-1, int(in.group)) // as if it were made in the finished directory; no option has asked for it
 	}
-	all := s.allAttributes(it.Entry)
+	all := s.allAttributes(*it.Entry)
 	s.warn(it.Path, cmp.Or(
-		s.root.at(s.files[it], func(dir int, name string) error { return setTime(dir, name, it.Entry, all) }),
-		setAccess(f, &st, it.Entry, all, func(mode uint32) error { return unix.Fchmod(fd(f), mode) })))
-	if it.stamp = stampOf(&st); all&NewTime != 0 {
+		s.root.at(s.files[it], func(dir int, name string) error { return setTime(dir, name, *it.Entry, all) }),
+		setAccess(f, &st, *it.Entry, all, func(mode uint32) error { return unix.Fchmod(fd(f), mode) })))
+	if it.stamp = new(stampOf(&st)); all&NewTime != 0 {
 		it.stamp.MTime = time.Unix(it.Sec, it.Nsec).UnixNano()
 	}
 	return s.flusher.add(f)

@@ -32,7 +32,7 @@ const (
 // message is the unit of the protocol. Messages are encoded with gob, and between hosts their stream is compressed with zstd.
 type message struct {
 	Options *Options // the first message of the command
-	Entries []Entry
+	Entries []*Entry
 	Listing *listing // ends the entries
 	Wants   []want
 	Ask     ask // ends the wants

@@ -15,20 +15,25 @@ import (
 )
 
 // survey looks at what the destination has in the place of each entry.
-func (r *receiver) survey(entries []Entry) error {
+func (r *receiver) survey(entries []*Entry) error {
 	top, err := r.root.look("")
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.to.dir, err)
 	}
-	outside := &item{umask: umaskIn(r.root.real, r.host.Umask)}
+	outside := &item{Entry: &Entry{}, umask: umaskIn(r.root.real, r.host.Umask)}
 	if top != nil {
-		outside.Entry = top.Entry
+		outside.Entry = &top.Entry
 		outside.group = groupIn(outside, top.GID, uint32(os.Getegid()))
 	}
+	r.items = make([]*item, 0, len(entries))
 	for i, e := range entries {
 		it := &item{Entry: e, index: i, shown: e.Path}
 		dir, _ := split(e.Path)
-		it.Path, it.parent = cmp.Or(r.to.rename, e.Path), r.byPath[dir]
+		it.parent = r.byPath[dir]
+		if r.to.rename != "" {
+			it.Entry = new(*e)
+			it.Path = r.to.rename
+		}
 		r.items, r.byPath[it.Path] = append(r.items, it), it
 		if it.skipped = it.parent.dropped(); it.skipped {
 			continue
@@ -65,10 +70,10 @@ func (r *receiver) admit(it, in *item) {
 		it.skipped = true
 	case r.Devices && (it.kind() == unix.S_IFCHR || it.kind() == unix.S_IFBLK):
 		r.fail(it, errors.New("gatesync does not copy devices; exclude it, or add --no-devices"))
-	case !r.copies(it.Entry):
+	case !r.copies(*it.Entry):
 		it.skipped = true
 		r.report.text(Noticed, `skipping non-regular file "%s"`, it.shown)
-	case it.IsLink() && r.SafeLinks && isUnsafe(it.Entry):
+	case it.IsLink() && r.SafeLinks && isUnsafe(*it.Entry):
 		it.skipped = true
 		r.report(Event{What: Remarked, Topic: "name", Text: fmt.Sprintf(`ignoring unsafe symlink "%s" -> "%s"`, it.shown, it.Link)})
 	case it.IsDir() && it.existed() && r.restores:
@@ -146,7 +151,7 @@ func (r *receiver) sparedDirs() map[identity]string {
 	if r.Backup {
 		add(r.backupDir(), "it has the backups")
 	}
-	for i := 0; r.local && i < len(r.Sources); i++ {
+	for i := 0; r.local != nil && i < len(r.Sources); i++ {
 		add(r.Sources[i], "it is a source")
 	}
 	return spared
