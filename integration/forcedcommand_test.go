@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,7 +53,7 @@ func TestForcedCommandReadsThePath(t *testing.T) {
 	for _, line := range []string{
 		"rsync -au --delete s/ gw:" + b.tree + "/d/", "rsync -a --mkpath s/a gw:e/f", "rsync -aR s/a gw:", "rsync -a s/ gw:e*/",
 		"rsync -a --bring-program s/ gw:" + b.ours + "/second", "rsync -a s/ gw:" + filepath.Base(b.ours) + "/tree/h",
-		"push --from s gw:p", "push --from s gw:" + b.tree + "/q",
+		"push --from s gw:~/" + filepath.Base(b.ours) + "/tree/p", "push --from s gw:" + b.tree + "/q",
 	} {
 		b.try(gatesync, 0, "", line)
 	}
@@ -80,7 +81,7 @@ func TestForcedCommandStaysInItsTree(t *testing.T) {
 		b.must(os.Symlink(to, b.src+"/s/"+name))
 	}
 	b.try(gatesync, 0, "", "rsync -a s/ gw:")
-	for _, path := range []string{b.other, b.tree + "2", "../other", "out/", "out/new/x", "none/../out", "../new/../tree"} {
+	for _, path := range []string{b.other, b.tree + "2", "../other", "~/other", "out/", "out/new/x", "none/../out", "../new/../tree"} {
 		b.try(gatesync, 3, "outside", "rsync -a --mkpath s/ gw:"+path)
 		b.try(gatesync, 1, "outside", "push --mkpath --from s gw:"+path)
 	}
@@ -154,4 +155,35 @@ func TestForcedCommandNoticesAMissingMount(t *testing.T) {
 	b.has(b.tree, "d/local main")
 	b.try(gatesync, 0, "", "push --fresh-root --from s gw:new")
 	b.has(b.tree, "d/local main new/a")
+}
+
+func TestForcedCommandSparesWhatAGatewayRenders(t *testing.T) {
+	b := newKeyBed(t, "", ",preset=wso2")
+	files(t, b.src, map[string]string{"s/jmsEventPublisher2.xml": "x", "s/webapps/f": "f"})
+	for _, line := range []string{"rsync -a s/ gw:1", "push --from s gw:2/", "push --from s --ignore webapps gw:p", "push --from s gw:q"} {
+		b.try(gatesync, 0, "", line)
+	}
+	b.has(b.tree, "1/a 2/a d/local main p/a q/a q/webapps/f")
+	b.must(os.RemoveAll(b.tree + "/p"))
+	b.try(gatesync, 0, "", "rsync -a s/a gw:p/edit --mkpath")
+	b.try(gatesync, 0, "", "push --delete=yes --from s gw:p")
+	if a := b.run(gatesync, "conflicts", "--data-dir", b.ours+"/data"); !strings.Contains(a.stdout, " edit ") {
+		t.Errorf("%+v", a)
+	}
+}
+
+func TestForcedCommandRestoresOnlyIntoItsTree(t *testing.T) {
+	b := newKeyBed(t, "", "")
+	restore := func() int { return b.run(gatesync, "conflicts", "restore", "--all", "--data-dir", b.ours+"/data").code }
+	b.try(gatesync, 0, "", "rsync -a --delete s/ gw:d")
+	b.must(errors.Join(os.RemoveAll(b.tree+"/d"), os.Symlink(b.other, b.tree+"/d")))
+	if restore() == 0 {
+		t.Error("the restore has followed a link out of the tree")
+	}
+	b.must(os.Remove(b.tree + "/d"))
+	if restore() != 0 {
+		t.Error("the restore has failed")
+	}
+	b.has(b.other, "private")
+	b.has(b.tree, "d/local main")
 }

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"path"
 	"slices"
 	"strings"
 )
@@ -9,15 +10,10 @@ import (
 // The directory itself must not be ignored.
 func RulesBelow(preset string, patterns []string, dir Path) (string, []string) {
 	base := presets()[preset]
-	if base.unpacks { // only at the top
+	if base.unpacks || slices.ContainsFunc(base.ignores, path.IsAbs) { // these rules hold only at the top
 		preset = "plain"
 	}
 	var below []string
-	for _, pattern := range base.ignores {
-		if strings.HasPrefix(pattern, "/") {
-			below = append(below, "!"+pattern)
-		}
-	}
 	for _, pattern := range slices.Concat(base.ignores, patterns) {
 		glob := strings.TrimSuffix(strings.TrimPrefix(trimBlanks(pattern), "!"), "/")
 		if !strings.Contains(glob, "/") {

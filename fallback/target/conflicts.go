@@ -25,7 +25,7 @@ type KeptItem struct {
 // IsTarget reports whether a data directory belongs to a target.
 func IsTarget(dataDir string) bool {
 	_, err := os.Stat(filepath.Join(dataDir, "receive.lock"))
-	_, belowErr := os.Stat(filepath.Join(dataDir, saved.Below, "receive.lock"))
+	_, belowErr := os.Stat(filepath.Join(dataDir, saved.Below))
 	return err == nil || belowErr == nil
 }
 
@@ -66,12 +66,17 @@ type KeptCopy struct {
 // all. An error comes together with the copies that were found.
 func FindKept(dataDir string, ids ...string) (list []KeptCopy, err error) {
 	files, others, err := saved.Store(dataDir).Find(ids...)
-	if len(ids) == 0 || len(others) > 0 {
-		conflicts, unread := listKept(dataDir, nil)
+	below, _ := fs.Glob(os.DirFS(dataDir), saved.Below+"/*/trees") // the pattern is valid
+	for _, trees := range append(below, "trees") {
+		if len(ids) > 0 && len(others) == 0 {
+			break
+		}
+		dir := filepath.Join(dataDir, filepath.Dir(trees))
+		conflicts, unread := listKept(dir, nil)
 		err = cmp.Or(unread, err)
 		for _, k := range conflicts {
 			if len(ids) == 0 || slices.Contains(others, k.ID) {
-				list = append(list, KeptCopy{k, pushConflict{k, dataDir}})
+				list = append(list, KeptCopy{k, pushConflict{k, dir}})
 				others = slices.DeleteFunc(others, func(id string) bool { return id == k.ID })
 			}
 		}

@@ -61,6 +61,7 @@ type ReceiverConfig struct {
 	// Subdirectory is true if the pusher has chosen the tree, as a part of a larger one. No link in its
 	// path is followed then, and a push leaves no directory of its own in or beside it.
 	Subdirectory bool
+	Order        string // the preset in whose order files arrive; "": that of the tree
 }
 
 // Receiver is the end of the target. It changes its trees to those of the source.

@@ -33,6 +33,7 @@ type Batch struct {
 // Origin says where and how the files of a batch are put back.
 type Origin struct {
 	Destination  []byte `json:"destination"`
+	Within       []byte `json:"within,omitempty"` // the tree of a forced command, which a restore must not leave
 	KeepDirLinks bool   `json:"keep_dirlinks,omitempty"`
 	InPlace      bool   `json:"inplace,omitempty"`
 }

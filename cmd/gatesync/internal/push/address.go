@@ -13,11 +13,12 @@ import (
 	"github.com/gatesync/gatesync/fallback/target"
 )
 
-// Address says where a target is. Exactly one field is set.
+// Address says where a target is. Exactly one of the first three fields is set.
 type Address struct {
 	Listener string     // HOST:PORT of `gatesync receive --listen`
 	SSH      target.SSH // a directory of another host
 	Dir      string     // a directory of this machine
+	home     bool       // the path of SSH began with ~/
 }
 
 // IsSSH reports whether the target is reached over ssh.
@@ -49,7 +50,7 @@ func (a Address) URL() string {
 // ParseAddress reads HOST:PORT, ssh://[USER@]HOST[:PORT]/PATH, [USER@]HOST:PATH, /PATH or ./PATH.
 func ParseAddress(s string) (Address, error) {
 	if ssh, ok, err := target.ParseSSH(s); ok {
-		return Address{SSH: ssh}, err
+		return Address{SSH: ssh, home: !path.IsAbs(ssh.Path)}, err
 	}
 	if filepath.IsAbs(s) || s == "." || s == ".." || strings.HasPrefix(s, "./") || strings.HasPrefix(s, "../") {
 		return Address{Dir: s}, nil
@@ -65,7 +66,7 @@ func ParseAddress(s string) (Address, error) {
 	if !ok {
 		return Address{}, fmt.Errorf("%q is not a valid target; write HOST:PORT, HOST:PATH, or ./%s for a directory of this machine", s, s)
 	}
-	return Address{SSH: ssh}, err
+	return Address{SSH: ssh, home: strings.HasSuffix(s, ":~/"+ssh.Path)}, err
 }
 
 // ParseRemote reads [USER@]HOST:PATH as rsync and scp write it. A relative path starts in the home

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -68,6 +69,9 @@ func (o *Options) sshRoute() (dialer, error) {
 		return nil, err
 	}
 	o.Push.Asked = tree
+	if o.To.home {
+		o.Push.Asked = strings.Replace(tree, "=", "=~/", 1)
+	}
 	so := target.SSHOptions{Command: o.SSH, Binary: o.RemoteBinary, Tree: tree, DataDir: o.DataDir}
 	if o.Reserve != "" {
 		so.Args = []string{"--free-reserve", o.Reserve}

@@ -147,11 +147,19 @@ func (k *Key) mkdirAll(path string, mode fs.FileMode) (err error) {
 func (k *Key) choose(path string) error {
 	k.tree = k.Trees[max(k.treeOf(path), 0)]
 	k.top = realpath.Of(k.tree.Path) + "/"
-	ignore, err := manifest.NewIgnore(k.tree.Preset, k.tree.Ignore)
+	ignore, err := manifest.NewIgnore(k.tree.Preset, k.patterns())
 	k.ignore = ignore.Unpacked(func(dir manifest.Path) bool {
 		return slices.ContainsFunc(manifest.UnpackedSigns(dir), func(p manifest.Path) bool { return unix.Access(k.top+string(p), 0) == nil })
 	})
 	return cmp.Or(err, k.check(path))
+}
+
+// patterns returns what the chosen tree ignores beside its preset, as in a push of the whole tree.
+func (k *Key) patterns() []string {
+	if cmp.Or(k.tree.Preset, "plain") == "plain" {
+		return k.tree.Ignore
+	}
+	return append(manifest.Additions(k.tree.Preset, k.tree.Ignore), k.tree.Ignore...)
 }
 
 func (k *Key) ignores(resolved string, becomesDir bool) bool {

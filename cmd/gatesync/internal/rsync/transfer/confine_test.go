@@ -26,12 +26,14 @@ func TestALinkThatChangesLeadsNoKeyOut(t *testing.T) {
 	var switching sync.WaitGroup
 	defer switching.Wait()
 	defer stop()
-	switching.Go(func() {
-		for ctx.Err() == nil {
-			_ = unix.Renameat2(unix.AT_FDCWD, "in/l", unix.AT_FDCWD, "in/next", unix.RENAME_EXCHANGE) // a round may be replacing them
+	for round := range 40 {
+		if round == 1 {
+			switching.Go(func() {
+				for ctx.Err() == nil {
+					_ = unix.Renameat2(unix.AT_FDCWD, "in/l", unix.AT_FDCWD, "in/next", unix.RENAME_EXCHANGE) // a round may be replacing them
+				}
+			})
 		}
-	})
-	for range 40 {
 		for _, o := range []Options{
 			{Sources: []string{"in/s/l/"}, Destination: "in/l/"},
 			{Sources: []string{"in/s/l/"}, Destination: "in/l/new/dir/", MakePath: true},
@@ -41,7 +43,9 @@ func TestALinkThatChangesLeadsNoKeyOut(t *testing.T) {
 			{Sources: []string{"in/s/"}, Destination: "in/", KeepDirLinks: true, IgnoreExisting: true},
 		} {
 			o.IgnoreTimes, o.NoSave = true, true
-			_, _ = copyAndCount(t, o, keyFor("in")) // it fails whenever it meets the wrong link
+			if counts, err := copyAndCount(t, o, keyFor("in")); round == 0 && (err != nil || counts[Failed] > 0) {
+				t.Fatalf("%+v fails although the link stays inside: %v", o, err)
+			}
 		}
 		if got := runScript(t, `ls -A out; grep -rl private . | sort`); got != "f g ./out/f ./out/g" {
 			t.Fatal(got)

@@ -90,7 +90,7 @@ func (k *Key) receive(s session, file string) error {
 func (r *receiver) limitToKey() {
 	for _, it := range r.items {
 		switch {
-		case r.host.key == nil || it.skipped:
+		case r.host.key == nil || r.restores || it.skipped:
 		case r.root.ignores(it.Path, it.IsDir()):
 			it.skipped = true
 			r.report.text(Noticed, "skipping %s, which the forced command ignores", it.shown)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/oldernode"
 	"github.com/gatesync/gatesync/internal/state/saved"
 	"github.com/gatesync/gatesync/manifest"
@@ -19,12 +20,12 @@ import (
 func (k *Key) NarrowPush(cfg *target.ReceiverConfig, asked string, hello *pb.PushHello) (err error) {
 	asked = cmp.Or(asked, oldernode.AskedTree(k.Command))
 	_, path, _ := strings.Cut(strings.Split(asked, ",")[0], "=")
-	if same := slices.Equal(k.Flags, []string{asked}); asked == "" || same && k.Command == "" {
+	if same := slices.Equal(k.Flags, []string{strings.Replace(asked, "=~/", "=", 1)}); asked == "" || same && k.Command == "" {
 		return nil
 	} else if same {
 		path = k.Trees[0].Path
 	}
-	path = k.anchor(path)
+	path = k.anchor(withHome(path, realpath.Of(".")))
 	if err = k.choose(path); err != nil {
 		return err
 	}
@@ -42,6 +43,9 @@ func (k *Key) NarrowPush(cfg *target.ReceiverConfig, asked string, hello *pb.Pus
 	}
 	tree := &cfg.Trees[0]
 	cfg.DataDir, cfg.Subdirectory, tree.Path = k.dataDir(path), true, path
-	tree.Preset, tree.Ignore = manifest.RulesBelow(tree.Preset, tree.Ignore, manifest.Path(dir))
+	tree.Preset, tree.Ignore = manifest.RulesBelow(tree.Preset, k.patterns(), manifest.Path(dir))
+	if tree.Preset != k.tree.Preset {
+		cfg.Order = k.tree.Preset
+	}
 	return unmounted
 }

@@ -22,10 +22,14 @@ func (r *receiver) inheritPushes(destination string, entries []*Entry) error {
 			roots = append(roots, e.Path)
 		}
 	}
+	tree := "tree"
+	if r.host.key != nil {
+		tree = r.host.key.tree.Name
+	}
 	for _, root := range roots {
 		dir := filepath.Join(destination, root)
 		data := r.host.DataDir(dir)
-		file := filepath.Join(data, "trees", "tree", "records")
+		file := filepath.Join(data, "trees", tree, "records")
 		if _, err := os.Stat(file); err != nil || data == "" {
 			continue
 		}

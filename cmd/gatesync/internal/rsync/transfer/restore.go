@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/state/saved"
 )
 
@@ -31,6 +32,11 @@ func Restore(ctx context.Context, files []saved.File, host Host) (failures error
 		}
 		for ; len(files) > 0 && files[0].Batch == batch; files = files[1:] {
 			o.Files = append(o.Files, string(files[0].Path))
+		}
+		host.key = nil
+		if len(origin.Within) > 0 {
+			host.key = &Key{tree: config.Tree{Path: string(origin.Within)}}
+			host.key.Trees = []config.Tree{host.key.tree, {Path: batch.Files()}}
 		}
 		if _, err := Local(ctx, o, host, report); err != nil {
 			return errors.New(err.Error()) // without rsync's exit code

@@ -92,6 +92,9 @@ func (r *receiver) saveIn(dataDir string, entries []*existing, edited, leaving b
 		budget.Trim(limit-cost, r.id, time.Now())
 	}
 	origin := saved.Origin{Destination: []byte(r.root.real), KeepDirLinks: r.KeepDirLinks, InPlace: r.InPlace}
+	if r.host.key != nil {
+		origin.Within = []byte(r.host.key.tree.Path)
+	}
 	batch, err := store.Begin(saved.Batch{Run: r.id, Edited: edited, Cost: cost}, origin)
 	if err == nil {
 		keeper{receiver: r}.keepIn(batch.Files(), nil, entries, leaving)
