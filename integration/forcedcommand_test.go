@@ -187,3 +187,14 @@ func TestForcedCommandRestoresOnlyIntoItsTree(t *testing.T) {
 	b.has(b.other, "private")
 	b.has(b.tree, "d/local main")
 }
+
+func TestForcedCommandTakesATreeOfACluster(t *testing.T) {
+	b := newKeyBed(t, "", " --tree named=DIR/named")
+	c := newCluster(t, 1)
+	n := c.nodes[0]
+	write(t, n.tree, "f", "f")
+	n.must("wait")
+	b.try(gatesync, 0, "", "push --tree server gw:p --data-dir "+n.data)
+	b.try(gatesync, 1, "named", "push --tree server gw:"+b.ours+"/named --data-dir "+n.data)
+	b.has(b.tree, "d/local main p/f")
+}

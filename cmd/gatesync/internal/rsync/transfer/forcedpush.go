@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/realpath"
@@ -19,7 +20,7 @@ import (
 // NarrowPush makes the directory that a pusher has asked for the only tree.
 func (k *Key) NarrowPush(cfg *target.ReceiverConfig, asked string, hello *pb.PushHello) (err error) {
 	asked = cmp.Or(asked, oldernode.AskedTree(k.Command))
-	_, path, _ := strings.Cut(strings.Split(asked, ",")[0], "=")
+	name, path, _ := strings.Cut(strings.Split(asked, ",")[0], "=")
 	if same := slices.Equal(k.Flags, []string{strings.Replace(asked, "=~/", "=", 1)}); asked == "" || same && k.Command == "" {
 		return nil
 	} else if same {
@@ -33,6 +34,9 @@ func (k *Key) NarrowPush(cfg *target.ReceiverConfig, asked string, hello *pb.Pus
 		return err
 	}
 	cfg.Trees = []config.Tree{k.tree}
+	if k.tree.Name == "tree" && cluster.IsName(name) { // such a key takes any tree of a cluster
+		cfg.Trees[0].Name = name
+	}
 	unmounted := k.checkMount(filepath.Join(k.DataDir, saved.Below), hello.GetFresh(), hello.GetDryRun())
 	dir, below := strings.CutPrefix(path, k.top)
 	if !below {

@@ -93,7 +93,7 @@ func (r *receiver) saveIn(dataDir string, entries []*existing, edited, leaving b
 	}
 	origin := saved.Origin{Destination: []byte(r.root.real), KeepDirLinks: r.KeepDirLinks, InPlace: r.InPlace}
 	if r.host.key != nil {
-		origin.Within = []byte(r.host.key.tree.Path)
+		origin.Within = []byte(cmp.Or(r.host.key.top, r.host.key.tree.Path)) // a restore has no top
 	}
 	batch, err := store.Begin(saved.Batch{Run: r.id, Edited: edited, Cost: cost}, origin)
 	if err == nil {
