@@ -54,7 +54,7 @@ func (k *Key) serve(s session) error {
 // checkMount refuses the chosen tree if its file system is missing. A new subdirectory has no records that would show it.
 func (k *Key) checkMount(notes string, fresh, dryRun bool) error {
 	file := notes + "/mount-" + k.tree.Name
-	seen := readCache(file).MountPoint
+	seen := readCache[records](file).MountPoint
 	point, err := checkMount(filepath.Clean(k.top), seen, fresh)
 	if err == nil && point != seen && !dryRun {
 		writeCache(file, records{MountPoint: point})

@@ -41,7 +41,6 @@ func (r *receiver) change(extras []*extra) error {
 	}
 	s.clean(err != nil && (r.peer.ctx.Err() != nil || WithCode(ExitFileIO, err).Code != ExitFileIO))
 	if r.dirty {
-		r.records.compact()
 		writeCache(r.data.records, r.records)
 	}
 	r.reportSaved()
@@ -119,7 +118,7 @@ func (r *receiver) delete(extras []*extra) {
 func (r *receiver) remove(old *existing) error {
 	err := r.root.remove(old.Path, old.IsDir())
 	if err == nil {
-		r.records.Brought[old.Path] = brought{}
+		delete(r.records.Brought, old.Path)
 		delete(r.touched, old.Path)
 		r.dirty = true
 	}

@@ -143,7 +143,7 @@ func (r *receiver) open(entries []*Entry) (err error) {
 	}
 	machine, _ := os.Hostname() // it only tells the users of a shared mount apart
 	r.stagedPrefix = fmt.Sprintf("%s-copy-%x", manifest.MarkerDir, sumOf(machine + cmp.Or(r.data.path, rand.Text()))[:4])
-	r.root.real, r.records = realpath.Of(r.to.dir), readCache(r.data.records)
+	r.root.real, r.records = realpath.Of(r.to.dir), readCache[records](r.data.records)
 	if r.records.Brought == nil {
 		r.records.Brought, r.dirty = map[string]brought{}, true
 		err = r.inheritPushes(key, entries)
@@ -153,7 +153,7 @@ func (r *receiver) open(entries []*Entry) (err error) {
 		return err
 	}
 	if r.to.missing {
-		r.records.Brought, r.records.table, r.records.Guard, r.dirty = map[string]brought{}, "", guardMemory{}, true
+		r.records.Brought, r.records.Guard, r.dirty = map[string]brought{}, guardMemory{}, true
 		if err := r.create(entries); err != nil || r.DryRun {
 			return err
 		}
@@ -223,7 +223,7 @@ func (r *receiver) compare(extras []*extra) error {
 		}
 	}
 	for _, x := range extras {
-		if r.records.at(x.Path).Sum != "" { // any other is an edit
+		if r.records.Brought[x.Path].Sum != "" { // any other is an edit
 			r.identify(x.existing)
 		}
 	}
@@ -257,7 +257,7 @@ func (r *receiver) readSums(wants []want) error {
 
 // identify sets the sum of an entry, if it can be read.
 func (r *receiver) identify(old *existing) {
-	switch known := r.records.at(old.Path); {
+	switch known := r.records.Brought[old.Path]; {
 	case old.IsLink():
 		old.sum = linkSum(old.Link)
 	case !old.IsFile() || r.peer.ctx.Err() != nil:
@@ -277,7 +277,7 @@ func (r *receiver) identify(old *existing) {
 }
 
 func (r *receiver) remember(path string, b brought) {
-	if r.records.at(path) != b && !r.restores {
+	if r.records.Brought[path] != b && !r.restores {
 		r.records.Brought[path], r.dirty = b, true
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -26,13 +26,11 @@ const OverlapTimeout = 5 * time.Minute
 
 // records is what a receiver remembers of a destination. Without it, a copy reads and saves more.
 type records struct {
-	Brought     map[string]brought // overrules table; earlier releases store all paths here
+	Brought     map[string]brought
 	MountPoint  string
 	InnerMounts []string // the real paths of copied directories that were mount points
 	Guard       guardMemory
 	Spare       string // the second data directory, if files were saved there
-
-	table sumTable // follows the other fields in the file; a sender has nothing else
 }
 
 // brought is the content that a path had in common with a source, and its stamp at that time.
@@ -42,29 +40,26 @@ type brought struct {
 }
 
 // readCache returns the zero value if the file is missing or damaged.
-func readCache(file string) (c records) {
-	f, st, err := regular(os.Open(file))
+func readCache[T records | sumTable](file string) (none T) {
+	f, err := os.Open(file)
 	if err != nil {
-		return records{}
+		return none
 	}
 	defer release(f)
-	var content strings.Builder
-	content.Grow(int(st.Size))
+	var value T
+	content := func() io.Reader { return io.NewSectionReader(f, sumSize, math.MaxInt64) }
 	want, got := make([]byte, sumSize), summer{Hasher: blake3.New()}
 	_, _ = io.ReadFull(f, want) // after an error the sums differ
-	_, _ = io.Copy(io.MultiWriter(got, &content), f)
-	rest := strings.NewReader(content.String())
-	if got.take() != sum(want) || gob.NewDecoder(rest).Decode(&c) != nil {
-		return records{}
+	_, _ = io.Copy(got, content())
+	if got.take() != sum(want) || gob.NewDecoder(content()).Decode(&value) != nil {
+		return none
 	}
-	c.table = sumTable(content.String()[content.Len()-rest.Len():])
-	return c
+	return value
 }
 
-func writeCache(file string, c records) {
+func writeCache[T records | sumTable](file string, value T) {
 	var content bytes.Buffer
-	if file != "" && gob.NewEncoder(&content).Encode(c) == nil && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
-		content.WriteString(string(c.table))
+	if file != "" && gob.NewEncoder(&content).Encode(value) == nil && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
 		_ = vfs.ReplaceFile(file, append([]byte(sumOf(content.Bytes())), content.Bytes()...), 0o600) // a copy works without it
 	}
 }

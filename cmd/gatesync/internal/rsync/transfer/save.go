@@ -20,7 +20,7 @@ type savings struct{ files, edits, cost int64 }
 
 // isEdit reports whether no copy has brought the content of an entry.
 func (r *receiver) isEdit(old *existing) bool {
-	return old.sum == "" || old.sum != r.records.at(old.Path).Sum || r.restores
+	return old.sum == "" || old.sum != r.records.Brought[old.Path].Sum || r.restores
 }
 
 // save saves or backs up entries that are about to be deleted (leaving) or replaced, and marks those that must stay.

@@ -56,7 +56,7 @@ type sender struct {
 // send lists the sources, and answers the receiver until that has finished.
 func (s session) send() error {
 	cache, began := s.host.CacheFile(fmt.Sprintf("%q %q %t", realpath.Of("."), s.Sources, s.CopyLinks)), time.Now()
-	offers, l, err := s.scan(readCache(cache).table)
+	offers, l, err := s.scan(readCache[sumTable](cache))
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (s session) send() error {
 	x := &sender{session: s, offers: offers, began: began, summer: newSummer(), codec: delta.NewCodec()}
 	err = x.answer()
 	if release(x.dir); x.learned && !s.DryRun {
-		writeCache(cache, records{table: tableOf(offers)})
+		writeCache(cache, tableOf(offers))
 	}
 	return err
 }
