@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // keyPlaces maps the full name of a key, such as trees[0].path, to the place where it was set.
@@ -173,10 +175,7 @@ func keepOne(key string, a, b *yaml.Node) string {
 	if a.Kind != yaml.SequenceNode || b.Kind != yaml.SequenceNode || nested {
 		return "keep one of them"
 	}
-	var values []string
-	for _, item := range items {
-		values = append(values, strconv.Quote(scalar(item)))
-	}
+	values := lists.Map(items, func(item *yaml.Node) string { return strconv.Quote(scalar(item)) })
 	return fmt.Sprintf("write one list, for example %s: [%s]", key, strings.Join(values, ", "))
 }
 

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // Set gives a key another value in the settings file of a data directory. The keys of a tree are
@@ -209,7 +211,7 @@ func rewrite(file []byte, want Config, byHand string, edit func(*editor, *yaml.N
 func inYAML(v reflect.Value, quoting func(string) string) string {
 	switch value := v.Interface().(type) {
 	case []string:
-		return "[" + strings.Join(quoteAll(value, quoting), ", ") + "]"
+		return "[" + strings.Join(lists.Map(value, quoting), ", ") + "]"
 	case string:
 		return quoting(value)
 	}

@@ -2,10 +2,11 @@ package config
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 const sshTargetsKey = "ssh_targets"
@@ -21,7 +22,7 @@ func AddSSHTargets(dataDir string, entries []string) error {
 	err := editFile(Path(dataDir), func(text []byte) ([]byte, error) { return withSSHTargets(text, entries) })
 	if err != nil {
 		return fmt.Errorf("%s cannot be changed (%w); add this to it by hand: %s: [%s]",
-			Path(dataDir), err, sshTargetsKey, strings.Join(quoteAll(entries, quote), ", "))
+			Path(dataDir), err, sshTargetsKey, strings.Join(lists.Map(entries, quote), ", "))
 	}
 	return nil
 }
@@ -33,11 +34,7 @@ func withSSHTargets(file []byte, entries []string) ([]byte, error) {
 		return nil, err
 	}
 	old := want.SSHTargets
-	for _, e := range entries {
-		if !slices.Contains(want.SSHTargets, e) {
-			want.SSHTargets = append(want.SSHTargets, e)
-		}
-	}
+	want.SSHTargets = lists.AppendNew(old, entries...)
 	if old != nil && len(want.SSHTargets) == len(old) { // nothing is new
 		return file, nil
 	}
@@ -50,15 +47,7 @@ func withSSHTargets(file []byte, entries []string) ([]byte, error) {
 
 // items returns the lines of a list.
 func items(list []string, indent string) string {
-	return indent + "- " + strings.Join(quoteAll(list, quote), "\n"+indent+"- ")
-}
-
-func quoteAll(list []string, quoting func(string) string) []string {
-	out := make([]string, len(list))
-	for i, s := range list {
-		out[i] = quoting(s)
-	}
-	return out
+	return indent + "- " + strings.Join(lists.Map(list, quote), "\n"+indent+"- ")
 }
 
 // find returns a key of the settings and its value, or nil.

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // SetPreset gives a tree another preset in the settings file of a data directory, and adds
@@ -17,7 +19,7 @@ func SetPreset(dataDir, tree, preset string, ignore []string) error {
 	if err != nil {
 		byHand := "preset: " + preset
 		if len(ignore) > 0 {
-			byHand += ", and add to `ignore`: " + strings.Join(quoteAll(ignore, quote), ", ")
+			byHand += ", and add to `ignore`: " + strings.Join(lists.Map(ignore, quote), ", ")
 		}
 		return fmt.Errorf("%s cannot be changed (%w); write this there by hand, for tree %s: %s", Path(dataDir), err, tree, byHand)
 	}

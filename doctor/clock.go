@@ -3,6 +3,7 @@ package doctor
 import (
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 )
 
@@ -21,13 +22,8 @@ func (c Cluster) Clock(m Member) (f Finding, off bool) {
 // ClockWrongHere reports whether at least two members agree about the time, and this node does not.
 func (c Cluster) ClockWrongHere() bool { return c.clocks().WrongHere() }
 
-func (c Cluster) clocks() (all diagnosis.Clocks) {
-	for _, m := range c.Members {
-		if m.Err == "" && m.HasClock {
-			all = append(all, m.clock())
-		}
-	}
-	return all
+func (c Cluster) clocks() diagnosis.Clocks {
+	return lists.Collect(c.Members, func(m Member) (diagnosis.Clock, bool) { return m.clock(), m.Err == "" && m.HasClock })
 }
 
 func (m Member) clock() diagnosis.Clock {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // Facts are all that the checks know. Their JSON is part of `doctor --json`.
@@ -257,10 +259,5 @@ type Trial struct {
 
 // Failed returns the first of the steps that failed. It reports whether one did.
 func (t Trial) Failed(ops ...string) (Step, bool) {
-	for _, s := range t.Steps {
-		if s.Err != "" && slices.Contains(ops, s.Op) {
-			return s, true
-		}
-	}
-	return Step{}, false
+	return lists.Find(t.Steps, func(s Step) bool { return s.Err != "" && slices.Contains(ops, s.Op) })
 }

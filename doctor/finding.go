@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
 )
@@ -66,11 +67,7 @@ func Examine(f Facts) []Check {
 // Count counts the findings of one severity.
 func Count(checks []Check, of Severity) (n int) {
 	for _, c := range checks {
-		for _, f := range c.Findings {
-			if f.Severity == of {
-				n++
-			}
-		}
+		n += lists.Count(c.Findings, func(f Finding) bool { return f.Severity == of })
 	}
 	return n
 }

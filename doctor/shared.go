@@ -1,6 +1,10 @@
 package doctor
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+)
 
 // checkShared compares what the settings and the daemon say about a tree's
 // directory with what the other members see there.
@@ -30,12 +34,7 @@ func checkSight(s *checkBuilder, f Facts, t Tree) {
 	if len(fail) > 0 {
 		s.warn(t.Name, "run `gatesync doctor` there, too", "some members could not say whether they see the same directory: %s", strings.Join(fail, ", "))
 	}
-	var told SeenTree
-	for _, l := range f.Cluster.LogTrees {
-		if l.Name == t.Name {
-			told = l
-		}
-	}
+	told, _ := lists.Find(f.Cluster.LogTrees, func(l SeenTree) bool { return l.Name == t.Name })
 	if told.Why != "" { // storage unknown
 		s.warn(t.Name, "if this lasts, look at `gatesync status` on the nodes that are named", "the daemon does not know yet whether other nodes have the same directory: %s", told.Why)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -139,10 +140,6 @@ func ParseRange(typed string, now time.Time) (from, to Point, err error) {
 // first. Each has the time of its author's clock, so the order of times can differ a
 // little from that of revisions, which decides.
 func At(commits []manifest.Commit, t time.Time) (manifest.Revision, bool) {
-	for _, c := range commits {
-		if c.Time <= t.UnixNano() {
-			return c.Revision, true
-		}
-	}
-	return 0, false
+	c, ok := lists.Find(commits, func(c manifest.Commit) bool { return c.Time <= t.UnixNano() })
+	return c.Revision, ok
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -52,13 +53,8 @@ func halves(changes []manifest.Committed) (deleted, added []loss.File) {
 
 // pairs matches files by their content. Empty files must also have the same name.
 func pairs(deleted, added []loss.File) (found []Rename) {
-	missing, arrived := make([]loss.Missing, len(deleted)), make([]loss.New, len(added))
-	for i, f := range deleted {
-		missing[i].File = f
-	}
-	for i, f := range added {
-		arrived[i].File = f
-	}
+	missing := lists.Map(deleted, func(f loss.File) loss.Missing { return loss.Missing{File: f} })
+	arrived := lists.Map(added, func(f loss.File) loss.New { return loss.New{File: f} })
 	moves, empty := loss.Moves(missing, arrived), manifest.DigestOf(nil)
 	for i, from := range deleted {
 		j, moved := moves[i]

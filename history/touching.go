@@ -3,6 +3,7 @@ package history
 import (
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -11,13 +12,7 @@ import (
 // records --no-check.
 func Touching(c manifest.Commit, paths []manifest.Path) (manifest.Commit, bool) {
 	if len(paths) > 0 {
-		var changes []manifest.Committed
-		for _, ch := range c.Changes {
-			if Within(ch.Path, paths) {
-				changes = append(changes, ch)
-			}
-		}
-		c.Changes = changes
+		c.Changes = lists.Filter(c.Changes, func(ch manifest.Committed) bool { return Within(ch.Path, paths) })
 	}
 	return c, len(c.Changes) > 0 || len(paths) == 0 && c.Unchecked
 }

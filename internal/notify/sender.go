@@ -63,10 +63,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 // keepSaved saves the ledger beside the rounds, so that a disk that hangs does not stop them.
 func (n *Notifier) keepSaved(ctx context.Context, changed wait.Signal) {
 	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-changed:
-		}
+		await.Next(ctx, changed, nil)
 		n.save()
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -234,12 +235,7 @@ func (m *Mover) unread(v worktree.Surveyed) bool {
 func (f *filler) fetch(ctx context.Context) error {
 	blobs := f.m.cfg.Worktree.Blobs
 	lacks := func(s loop.Step) bool { return s.Op == loop.PutFile && !blobs.Has(s.New.Entry.Digest) }
-	var refs []manifest.BlobRef
-	for _, s := range f.steps {
-		if lacks(s) {
-			refs = append(refs, s.New.Entry.Blob())
-		}
-	}
+	refs := lists.Map(lists.Filter(f.steps, lacks), func(s loop.Step) manifest.BlobRef { return s.New.Entry.Blob() })
 	if len(refs) == 0 {
 		return nil
 	}

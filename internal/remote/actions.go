@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -50,10 +51,7 @@ func actionWords(method string, req any) []string {
 			return []string{"commit", option("--tree", h.GetTree()), option("--message", h.GetMessage())}
 		}
 	case *pb.PutRules: // it has all rules that the tree gets
-		var rules []string
-		for _, rule := range r.GetRules() {
-			rules = append(rules, rule.GetKey()+"="+rule.GetValue())
-		}
+		rules := lists.Map(r.GetRules(), func(rule *pb.Rule) string { return rule.GetKey() + "=" + rule.GetValue() })
 		return []string{"set the rules of", text.Quote(r.GetTree()), "to", listed(rules), when(len(rules) == 0, "none")}
 	case *pb.BeginDeploymentRequest:
 		return []string{"deploy begin", option("--tree", r.GetHeader().GetTree())}
@@ -106,9 +104,6 @@ func when(condition bool, word string) string {
 func option(flag, value string) string { return when(value != "", flag+" "+text.Quote(value)) }
 
 func listed[S string | []byte](items []S) string {
-	var words []string
-	for _, item := range items[:min(len(items), maxListed)] {
-		words = append(words, text.Quote(string(item)))
-	}
+	words := lists.Map(items[:min(len(items), maxListed)], func(item S) string { return text.Quote(string(item)) })
 	return strings.Join(words, " ") + when(len(items) > maxListed, fmt.Sprintf(" and %d more", len(items)-maxListed))
 }

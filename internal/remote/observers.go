@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/pieces"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -140,10 +141,7 @@ func (s *memberService) Answer(stream grpc.BidiStreamingServer[pb.RemoteAnswer, 
 	if err := stream.Send(&pb.AnswerResponse{}); err != nil {
 		return err
 	}
-	select {
-	case <-open.ended:
-	case <-stream.Context().Done():
-	}
+	await.Next(stream.Context(), open.ended, nil)
 	return nil
 }
 

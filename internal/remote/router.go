@@ -134,12 +134,8 @@ func (r *Router) find(node string) (cluster.NodeID, error) {
 }
 
 func (r *Router) nameOf(id cluster.NodeID) string {
-	for _, m := range r.cfg.Members() {
-		if m.ID == id {
-			return cmp.Or(m.Name, string(id))
-		}
-	}
-	return string(id)
+	m, _ := cluster.Find(r.cfg.Members(), id)
+	return cmp.Or(m.Name, string(id))
 }
 
 // replyFunc takes the replies to one call, in order.

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
@@ -112,10 +113,7 @@ func (w *Watcher) compare(ctx context.Context, t *trees.Tree, tw *treeWatch) {
 	}
 	agreed, names := Agreed(tw.own.keys, copies)
 	if len(agreed) > 0 {
-		paths := make([]manifest.Path, len(agreed))
-		for i, at := range agreed {
-			paths[i] = tw.own.paths[at]
-		}
+		paths := lists.Map(agreed, func(at int) manifest.Path { return tw.own.paths[at] })
 		ctx, cancel := context.WithTimeout(ctx, treeTimeout)
 		defer cancel()
 		why := reason(names, len(copies))

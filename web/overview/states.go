@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
 )
@@ -34,12 +35,8 @@ func (o *Overview) Upstream(m status.MemberStatus) string {
 // Follows is Upstream with the name of the node.
 func (o *Overview) Follows(m status.MemberStatus) string {
 	from := o.Upstream(m)
-	for _, other := range o.Status.Members {
-		if other.ID == from {
-			return Name(other.Name)
-		}
-	}
-	return ""
+	other, _ := lists.Find(o.Status.Members, func(other status.MemberStatus) bool { return other.ID == from })
+	return Name(other.Name)
 }
 
 // Tree compares a tree of this node with the log.

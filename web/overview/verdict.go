@@ -7,6 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
@@ -89,12 +90,7 @@ func AwaitsRollout(s status.Status, member string) bool { return diagnosis.Await
 
 // wellText says what "well" means now.
 func wellText(s status.Status) string {
-	behind := 0
-	for _, m := range s.Members {
-		if m.Applied < s.Revision || m.Loading {
-			behind++
-		}
-	}
+	behind := lists.Count(s.Members, func(m status.MemberStatus) bool { return m.Applied < s.Revision || m.Loading })
 	nodes := Plural(len(s.Members), "node")
 	switch {
 	case behind > 0:

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/browse"
 	"github.com/gatesync/gatesync/manifest"
@@ -222,9 +223,7 @@ func (v *visit) revision(ctx context.Context) (string, any, error) {
 	d := revisionView{visit: v, Revision: v.Row(c), Paging: browse.Paginate(len(c.Changes), changesPerPage, v.page())}
 	d.NoRevert = v.browser.WhyNoRevert(n)
 	changes := c.Changes[d.Paging.From:d.Paging.To]
-	for _, change := range changes {
-		d.Changes = append(d.Changes, changeRow{Committed: change})
-	}
+	d.Changes = lists.Map(changes, func(change manifest.Committed) changeRow { return changeRow{Committed: change} })
 	if v.Operator {
 		for i, diff := range v.browser.Diffs(ctx, changes, linesPerChange) {
 			d.Changes[i].Diff = &diff

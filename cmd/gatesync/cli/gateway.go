@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/fsuser"
@@ -47,9 +48,7 @@ func (f *gatewayFlags) readGateways(cmd *cobra.Command, a *app) error {
 		if err != nil {
 			return usage(cmd, err)
 		}
-		if !slices.Contains(f.requests, r) {
-			f.requests = append(f.requests, r)
-		}
+		f.requests = lists.AppendNew(f.requests, r)
 	}
 	f.health = config.Typed(f.health)
 	if f.health != "" && len(f.requests) != 1 {

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 const firstSteps = `  sudo gatesync up --service --gateway nginx    # or haproxy, tomcat, wso2=DIR
@@ -142,12 +144,8 @@ func withList(build func() *cobra.Command) *cobra.Command {
 
 // listed returns the commands that a topic shows, with those that cobra has added.
 func (t topic) listed(root *cobra.Command) []*cobra.Command {
-	all := slices.Clone(t.commands)
-	for _, cmd := range root.Commands() {
-		if cmd.GroupID == t.name && !slices.Contains(all, cmd) {
-			all = append(all, cmd)
-		}
-	}
+	grouped := lists.Filter(root.Commands(), func(cmd *cobra.Command) bool { return cmd.GroupID == t.name })
+	all := lists.AppendNew(slices.Clone(t.commands), grouped...)
 	return slices.DeleteFunc(all, func(cmd *cobra.Command) bool { return cmd.Hidden })
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 )
 
@@ -90,11 +91,7 @@ func stamp(ns int64) string {
 
 // listOf converts each item. The result is never nil, which JSON would show as null.
 func listOf[T, U any](items []T, convert func(T) U) []U {
-	all := make([]U, len(items))
-	for i, item := range items {
-		all[i] = convert(item)
-	}
-	return all
+	return append([]U{}, lists.Map(items, convert)...)
 }
 
 // tableOf prints a table with one row for each item.

@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/policy/fullpath"
 	"github.com/gatesync/gatesync/internal/policy/rules"
@@ -118,10 +119,8 @@ func (a *app) memberRoots(ctx context.Context, members []status.MemberStatus, tr
 		gateways := slices.DeleteFunc(slices.Clone(members), func(m status.MemberStatus) bool { return !m.Alive || m.Witness })
 		roots = await.All(gateways, func(m status.MemberStatus) string {
 			s, _ := client.Status(ctx, remote.Node(daemon, m.Name)) // without an answer there are no trees
-			if i := slices.IndexFunc(s.Trees, func(t status.TreeStatus) bool { return t.Name == tree }); i >= 0 {
-				return s.Trees[i].Path
-			}
-			return ""
+			t, _ := lists.Find(s.Trees, func(t status.TreeStatus) bool { return t.Name == tree })
+			return t.Path
 		})
 		return nil
 	})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/records"
@@ -14,11 +15,9 @@ const maxBackupHeader = 1 << 20
 
 // mistakenBackup returns an error that points to restore-cluster if an argument of restore is a backup.
 func mistakenBackup(args []string) error {
-	for _, file := range args {
-		if isBackup(file) {
-			return fmt.Errorf("%s is a backup, and restore only discards held changes: "+
-				"`gatesync restore-cluster %s` makes a cluster from it", text.Path(file), text.Quote(file))
-		}
+	if file, ok := lists.Find(args, isBackup); ok {
+		return fmt.Errorf("%s is a backup, and restore only discards held changes: "+
+			"`gatesync restore-cluster %s` makes a cluster from it", text.Path(file), text.Quote(file))
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	grpcstatus "google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -67,13 +68,8 @@ type jsonUnanswered struct {
 }
 
 func unanswered(reports []*pb.RulesReport) []jsonUnanswered {
-	all := []jsonUnanswered{}
-	for _, r := range reports {
-		if r.GetError() != "" {
-			all = append(all, jsonUnanswered{r.GetNode(), r.GetError()})
-		}
-	}
-	return all
+	failed := lists.Filter(reports, func(r *pb.RulesReport) bool { return r.GetError() != "" })
+	return listOf(failed, func(r *pb.RulesReport) jsonUnanswered { return jsonUnanswered{r.GetNode(), r.GetError()} })
 }
 
 // ownRules lists the values of a key in the nodes' own settings.
@@ -92,11 +88,7 @@ func ownRules(reports []*pb.RulesReport, tree, key string) (rows []jsonRule) {
 
 func treeRuleRows(res *pb.RulesResponse, tree string) (rows []jsonRule) {
 	cluster, keys := rules.Of(res.GetRules(), tree), rules.Keys()
-	for _, key := range slices.Sorted(maps.Keys(cluster)) {
-		if !slices.Contains(keys, key) { // a newer version has set it
-			keys = append(keys, key)
-		}
-	}
+	keys = lists.AppendNew(keys, slices.Sorted(maps.Keys(cluster))...) // a newer version may have set others
 	for _, key := range keys {
 		values, from := cluster[key], "cluster"
 		if values == nil {

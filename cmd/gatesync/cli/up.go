@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/node"
@@ -165,9 +166,7 @@ func (f *upFlags) complete(a *app, args []string) error {
 		if err != nil {
 			return err
 		}
-		if !slices.Contains(f.members, address) {
-			f.members = append(f.members, address)
-		}
+		f.members = lists.AppendNew(f.members, address)
 	}
 	f.token = cmp.Or(config.Typed(f.token), a.env("TOKEN", ""))
 	f.tokenFile = cmp.Or(f.tokenFile, a.env("TOKEN_FILE", ""))

@@ -1,2 +1,2 @@
-// Package lists searches slices in the ways that package slices lacks. Its functions change nothing, so they may run at the same time.
+// Package lists searches and converts slices in the ways that package slices lacks. Only AppendNew may write to its argument.
 package lists

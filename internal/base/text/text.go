@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -95,10 +96,7 @@ func Span(d time.Duration) string {
 // turns tabs into blanks.
 func Lines(s string) string {
 	lines := strings.Split(strings.ReplaceAll(s, "\t", " "), "\n")
-	for i, line := range lines {
-		lines[i] = Printable(line)
-	}
-	return strings.Join(lines, "\n")
+	return strings.Join(lists.Map(lines, Printable), "\n")
 }
 
 // Verb returns the form of a verb that goes with a number.

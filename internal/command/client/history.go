@@ -11,10 +11,12 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -43,9 +45,7 @@ func (c Client) Find(ctx context.Context, tree string, paths []string, at histor
 		return Location{}, err
 	}
 	l := Location{Tree: res.GetTree(), Revision: manifest.Revision(res.GetRevision()), Newest: manifest.Revision(res.GetNewest())}
-	for _, b := range res.GetPaths() {
-		l.Paths = append(l.Paths, manifest.Path(b))
-	}
+	l.Paths = lists.Map(res.GetPaths(), func(b []byte) manifest.Path { return manifest.Path(b) })
 	return l, nil
 }
 
@@ -62,10 +62,7 @@ func (c Client) FindTree(ctx context.Context, tree string, paths []string, at hi
 	if len(s.Trees) == 1 {
 		return c.Find(ctx, s.Trees[0].Name, paths, at)
 	}
-	var names []string
-	for _, t := range s.Trees {
-		names = append(names, t.Name)
-	}
+	names := lists.Map(s.Trees, func(t status.TreeStatus) string { return t.Name })
 	return l, fmt.Errorf("choose a tree with --tree: %s", strings.Join(names, ", "))
 }
 
@@ -110,12 +107,8 @@ const maxFetchBatch = 5000
 // fetch copies the content of entries to this node, and returns the digests that no member has.
 func (c Client) fetch(ctx context.Context, entries []manifest.Entry) (map[manifest.Digest]bool, error) {
 	gone := map[manifest.Digest]bool{}
-	var blobs []*pb.BlobInfo
-	for _, e := range entries {
-		if e.HasContent() {
-			blobs = append(blobs, &pb.BlobInfo{Digest: e.Digest[:], Size: e.Size})
-		}
-	}
+	stored := lists.Filter(entries, manifest.Entry.HasContent)
+	blobs := lists.Map(stored, func(e manifest.Entry) *pb.BlobInfo { return &pb.BlobInfo{Digest: e.Digest[:], Size: e.Size} })
 	for batch := range slices.Chunk(blobs, maxFetchBatch) {
 		res, err := c.FetchContent(ctx, &pb.FetchContentRequest{Blobs: batch})
 		if err != nil {
@@ -135,19 +128,9 @@ func (c Client) fetch(ctx context.Context, entries []manifest.Entry) (map[manife
 // fetchFor brings the content that changes need to this node. It returns the changes whose
 // content no member has any more.
 func (c Client) fetchFor(ctx context.Context, changes []manifest.Committed) (lost []manifest.Committed, err error) {
-	var needed []manifest.Entry
-	for _, ch := range changes {
-		if !ch.New.SameContent(ch.Old.Entry) {
-			needed = append(needed, ch.New)
-		}
-	}
+	needed := lists.Collect(changes, func(ch manifest.Committed) (manifest.Entry, bool) { return ch.New, !ch.New.SameContent(ch.Old.Entry) })
 	gone, err := c.fetch(ctx, needed)
-	for _, ch := range changes {
-		if ch.New.HasContent() && gone[ch.New.Digest] {
-			lost = append(lost, ch)
-		}
-	}
-	return lost, err
+	return lists.Filter(changes, func(ch manifest.Committed) bool { return ch.New.HasContent() && gone[ch.New.Digest] }), err
 }
 
 // lostContent returns the message for the changes that fetchFor has reported as lost.
@@ -242,11 +225,8 @@ func (c Client) compareOne(ctx context.Context, ch manifest.Committed, gone map[
 }
 
 // pathBytes returns paths as a request has them.
-func pathBytes[P ~string](paths []P) (all [][]byte) {
-	for _, p := range paths {
-		all = append(all, []byte(p))
-	}
-	return all
+func pathBytes[P ~string](paths []P) [][]byte {
+	return lists.Map(paths, func(p P) []byte { return []byte(p) })
 }
 
 // listCommits returns what Commits reads, also if it fails in between.

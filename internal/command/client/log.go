@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
@@ -80,12 +81,9 @@ func (c Client) readLog(ctx context.Context, q LogQuery, fn func(manifest.Commit
 
 // renamedIn returns the whole commit with the renames that have brought one of the paths into being.
 func (c Client) renamedIn(ctx context.Context, part manifest.Commit, paths []manifest.Path) (e LogEntry, err error) {
-	var added []manifest.Path
-	for _, ch := range part.Changes {
-		if ch.Old.Entry.Absent() && slices.Contains(paths, ch.Path) {
-			added = append(added, ch.Path)
-		}
-	}
+	added := lists.Collect(part.Changes, func(ch manifest.Committed) (manifest.Path, bool) {
+		return ch.Path, ch.Old.Entry.Absent() && slices.Contains(paths, ch.Path)
+	})
 	if len(added) == 0 {
 		return e, nil
 	}

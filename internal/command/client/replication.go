@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -59,11 +60,7 @@ func nodeStates(res *pb.WaitResponse, tree string) (states []NodeState) {
 	ran := HookRuns(res)
 	for _, n := range res.GetNodes() {
 		is := NodeState{Name: n.GetName(), State: words[n.GetState()]}
-		for _, run := range ran {
-			if run.Node == is.Name && run.Tree == tree {
-				is.Hooks = append(is.Hooks, run.HookRun)
-			}
-		}
+		is.Hooks = lists.Collect(ran, func(run TreeHookRun) (HookRun, bool) { return run.HookRun, run.Node == is.Name && run.Tree == tree })
 		for _, h := range res.GetHooks() {
 			if h.GetDue() && h.GetNode() == is.Name && h.GetTree() == tree {
 				is.Why = []string{"the files are there, and the hooks still run"}
@@ -101,13 +98,8 @@ func (c Client) ExplainDelay(ctx context.Context, tree string, at Replication, c
 }
 
 // In returns the names of the nodes in a state.
-func (s Replication) In(state string) (names []string) {
-	for _, n := range s.Nodes {
-		if n.State == state {
-			names = append(names, n.Name)
-		}
-	}
-	return names
+func (s Replication) In(state string) []string {
+	return lists.Collect(s.Nodes, func(n NodeState) (string, bool) { return n.Name, n.State == state })
 }
 
 // Err returns an error if a node that was waited for lacks the revision, or a hook has failed

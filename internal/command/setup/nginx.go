@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // nginxPaths are the paths that an nginx works with.
@@ -126,11 +127,8 @@ func planNginx(f nginxFacts, o Options) Plan {
 
 // globReader returns a function that reads the files of a pattern. A relative pattern belongs to dir.
 func globReader(dir string) func(string) []string {
-	return func(pattern string) (texts []string) {
-		for _, file := range glob(absolute(dir, pattern)) {
-			texts = append(texts, contentOf(file))
-		}
-		return texts
+	return func(pattern string) []string {
+		return lists.Map(glob(absolute(dir, pattern)), contentOf)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 const (
@@ -110,12 +111,7 @@ func RememberSites(answered string) *Sites {
 
 // Answered encodes the sites that have answered.
 func (m *Sites) Answered() string {
-	var sites []site
-	for _, s := range m.sorted() {
-		if s.answered {
-			sites = append(sites, s.site)
-		}
-	}
+	sites := lists.Collect(m.sorted(), func(s *siteState) (site, bool) { return s.site, s.answered })
 	text, _ := json.Marshal(sites) // strings cannot fail
 	return string(text)
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // Command is the hidden command of the program that calls Serve.
@@ -146,10 +148,7 @@ func Omits(unit, dataDir, tree string, test Test) bool {
 
 // commandLine writes the value of ExecStart.
 func commandLine(args []string) string {
-	words := make([]string, len(args))
-	for i, arg := range args {
-		words[i] = quote(strings.ReplaceAll(arg, "$", "$$"))
-	}
+	words := lists.Map(args, func(arg string) string { return quote(strings.ReplaceAll(arg, "$", "$$")) })
 	return strings.Join(words, " ")
 }
 

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // The gateways whose masters are recognised.
@@ -56,11 +58,7 @@ func (proc procFS) readProcess(pid int) (process, bool) {
 
 func (proc procFS) allProcesses() []process {
 	entries, _ := os.ReadDir(string(proc)) // without /proc, no master is found
-	names := make([]string, len(entries))
-	for i, e := range entries {
-		names[i] = e.Name()
-	}
-	return proc.readProcesses(names)
+	return proc.readProcesses(lists.Map(entries, os.DirEntry.Name))
 }
 
 func (proc procFS) readProcesses(pids []string) (list []process) {

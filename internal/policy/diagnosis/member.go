@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/status"
@@ -128,12 +129,8 @@ func Successor(s status.Status, m status.MemberStatus) string {
 	if m.Alive || m.AnsweredBy == "" {
 		return ""
 	}
-	for _, other := range s.Members {
-		if other.ID == m.AnsweredBy && other.ID != m.ID {
-			return other.Name
-		}
-	}
-	return ""
+	other, _ := lists.Find(s.Members, func(other status.MemberStatus) bool { return other.ID == m.AnsweredBy && other.ID != m.ID })
+	return other.Name
 }
 
 // Down is a member that does not answer.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/node/status"
@@ -79,14 +80,8 @@ func awaitsImport(held int, member string) Finding {
 
 // filesAtFault lists the refused files that the output of the check names.
 func filesAtFault(edits []status.TroubleStatus, output string) string {
-	var paths []string
-	for _, e := range edits {
-		paths = append(paths, e.Path)
-	}
-	var named []status.TroubleStatus
-	for _, p := range repair.AtFault(paths, output) {
-		named = append(named, status.TroubleStatus{Path: p})
-	}
+	paths := lists.Map(edits, func(e status.TroubleStatus) string { return e.Path })
+	named := lists.Map(repair.AtFault(paths, output), func(p string) status.TroubleStatus { return status.TroubleStatus{Path: p} })
 	if len(named) == 0 {
 		return "The output of the check names none of the files."
 	}

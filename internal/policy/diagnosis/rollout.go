@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
@@ -39,12 +40,7 @@ func rollout(r status.RolloutStatus) Finding {
 	case manifest.RolloutReturning.String():
 		f.Code, f.Title = RolloutReverting, name+" is being reverted"
 	default:
-		var reached []string
-		for _, n := range r.Nodes {
-			if n.State != nodeWaiting {
-				reached = append(reached, n.Name)
-			}
-		}
+		reached := lists.Collect(r.Nodes, func(n status.RolloutNode) (string, bool) { return n.Name, n.State != nodeWaiting })
 		f.Code, f.Severity, f.Title = RolloutRunning, Note, name+" is running"
 		f.Detail = fmt.Sprintf("The change has reached %d of %s (%s). "+
 			"The other nodes follow while these gateways are healthy, and edits there wait.",

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -74,9 +75,7 @@ func newOriginals(present iter.Seq[File], missing []Missing) originals {
 		if at, ok := o.earliest[key]; !ok || f.Since.Before(at) {
 			o.earliest[key] = f.Since
 		}
-		if f.Edited.After(o.edited[key]) {
-			o.edited[key] = f.Edited
-		}
+		o.edited[key] = lists.Latest(o.edited[key], f.Edited)
 	}
 	return o
 }

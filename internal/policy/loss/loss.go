@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -130,12 +131,7 @@ func (c Change) onlyDisplaces(moved map[int]int) (displaces bool) {
 
 // left counts the files that the tree has after the change.
 func (c Change) left(moved map[int]int) int {
-	n := c.Kept
-	for _, f := range c.New {
-		if !f.Unsure {
-			n++
-		}
-	}
+	n := c.Kept + lists.Count(c.New, func(f New) bool { return !f.Unsure })
 	for _, to := range moved {
 		if c.New[to].Unsure {
 			n++
@@ -144,11 +140,6 @@ func (c Change) left(moved map[int]int) int {
 	return n
 }
 
-func (c Change) count(stage Stage) (n int) {
-	for _, f := range c.Missing {
-		if f.Stage == stage && !tempname.IsChallenge(f.Path) {
-			n++
-		}
-	}
-	return n
+func (c Change) count(stage Stage) int {
+	return lists.Count(c.Missing, func(f Missing) bool { return f.Stage == stage && !tempname.IsChallenge(f.Path) })
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -73,13 +74,8 @@ func (m *matcher) excuse(noLoss func(Missing) bool) map[int]bool {
 }
 
 // uncommitted counts the lost files whose deletion is not replicated yet.
-func (m *matcher) uncommitted() (n int) {
-	for _, i := range m.open {
-		if m.missing[i].Stage != Done {
-			n++
-		}
-	}
-	return n
+func (m *matcher) uncommitted() int {
+	return lists.Count(m.open, func(i int) bool { return m.missing[i].Stage != Done })
 }
 
 // refills pairs missing files with the staged files that were moved into their directory. Such a move brings
@@ -117,9 +113,7 @@ func (m *matcher) excuseSuperseded(lost []int) {
 func (m *matcher) moves() map[int]int {
 	latest := map[Content]time.Time{}
 	for _, f := range m.missing {
-		if f.Since.After(latest[f.Content]) {
-			latest[f.Content] = f.Since
-		}
+		latest[f.Content] = lists.Latest(latest[f.Content], f.Since)
 	}
 	pairs := pair(m, contentKey, func(f Missing, to New) bool {
 		return m.belongsTo(f, to, latest[f.Content]) || to.Since.Sub(latest[f.Content]) > maxPause && !isBackup(to.Path)
@@ -136,18 +130,11 @@ func (m *matcher) replacements(remaining int) (pairs map[int]int, unrelated int)
 	}
 	var latest time.Time
 	for _, i := range m.open {
-		if at := m.missing[i].Accepted; at.After(latest) {
-			latest = at
-		}
+		latest = lists.Latest(latest, m.missing[i].Accepted)
 	}
 	first := m.missing[m.open[len(m.open)-1]]
-	deployed := func() (n int) {
-		for _, i := range m.free {
-			if to := m.arrived[i]; !to.Unsure && m.belongsTo(first, to, latest) {
-				n++
-			}
-		}
-		return n
+	deployed := func() int {
+		return lists.Count(m.free, func(i int) bool { return !m.arrived[i].Unsure && m.belongsTo(first, m.arrived[i], latest) })
 	}
 	// A deletion waits for an unsure replacement, unless it is replicated already.
 	fits := func(f Missing, to New) bool { return m.belongsTo(f, to, latest) && (!to.Unsure || f.Stage != Done) }

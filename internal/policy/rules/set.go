@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -65,10 +66,7 @@ func (s Set) Proto() (list []*pb.Rule) {
 
 // Find returns the rules of a tree, or nil.
 func Find(sets []*pb.RuleSet, tree string) *pb.RuleSet {
-	if i := slices.IndexFunc(sets, func(s *pb.RuleSet) bool { return s.GetTree() == tree }); i >= 0 {
-		return sets[i]
-	}
-	return nil
+	return lists.OfTree(sets, tree)
 }
 
 // Of returns the cluster's rules of a tree.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
@@ -55,12 +56,7 @@ func (p Planner) rollout(ctx context.Context, r Request) (Plan, error) {
 }
 
 func rolloutEffects(verb string, o status.RolloutStatus) []string {
-	waiting := 0
-	for _, n := range o.Nodes {
-		if n.State == "waiting" {
-			waiting++
-		}
-	}
+	waiting := lists.Count(o.Nodes, func(n status.RolloutNode) bool { return n.State == "waiting" })
 	return []string{map[string]string{
 		"pause":  "No further node gets the change until you resume the rollout.",
 		"resume": "The remaining nodes get these changes step by step, as long as the others stay healthy.",

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/account"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/fsuser"
 )
 
@@ -28,12 +29,7 @@ func ChooseUser(ctx context.Context, trees []config.Tree) (Choice, error) {
 	if err != nil {
 		return Choice{}, err
 	}
-	var dirs []fsuser.Dir
-	for _, t := range trees {
-		if d, ok := fsuser.TreeOnNFS(t.Path, t.Preset, t.Ignore); ok {
-			dirs = append(dirs, d)
-		}
-	}
+	dirs := lists.Collect(trees, func(t config.Tree) (fsuser.Dir, bool) { return fsuser.TreeOnNFS(t.Path, t.Preset, t.Ignore) })
 	return choose(current, dirs, fsuser.Dir.Denies)
 }
 

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // Place is a directory of the settings.
@@ -79,9 +81,7 @@ func (l Layout) writable() []string {
 	if l.usesTmp() {
 		paths = append(paths, tmpDirs()...) // they replace the private ones
 	}
-	for i, path := range paths {
-		paths[i] = l.aboveRemote(path)
-	}
+	paths = lists.Map(paths, l.aboveRemote)
 	slices.Sort(paths)
 	var outermost []string
 	for _, path := range paths {

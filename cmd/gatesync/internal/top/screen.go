@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 )
 
@@ -91,10 +92,7 @@ func (s *screen) print() error {
 	lines := s.draw(width)
 	s.top = max(0, min(s.top, len(lines)-height))
 	lines = lines[s.top:min(len(lines), s.top+height)]
-	var rows []string
-	for _, l := range lines {
-		rows = append(rows, l.cut(width).paint(s.colours)+"\x1b[K")
-	}
+	rows := lists.Map(lines, func(l line) string { return l.cut(width).paint(s.colours) + "\x1b[K" })
 	_, err := s.out.WriteString("\x1b[H" + strings.Join(rows, "\r\n") + "\x1b[J")
 	return err
 }

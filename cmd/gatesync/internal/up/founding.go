@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // The delays before a ballot. They make the usual outcome likely; safety does not depend on them.
@@ -96,12 +98,7 @@ func (f *founding) observe(now time.Time, before vote, seats []seat) {
 		f.memory.Vote = vote{}
 	}
 	members := slices.DeleteFunc(slices.Clone(f.memory.Members), func(address string) bool { return f.noClusterAt(address, "") })
-	for _, s := range seats {
-		if s.presence == member && !slices.Contains(members, s.address) {
-			members = append(members, s.address)
-		}
-	}
-	f.memory.Members = members
+	f.memory.Members = lists.AppendNew(members, memberAddresses(seats)...)
 	if !sameList || f.cluster(now) != "" || !f.majority(seats, func(answer) bool { return true }) {
 		f.since = now
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/peers"
 )
@@ -155,4 +156,13 @@ func within(name, full string) bool {
 func hostOf(address string) string {
 	host, _, _ := net.SplitHostPort(address) // the command line has validated it
 	return host
+}
+
+func listOfAddresses(addresses []string) list {
+	return lists.Map(addresses, func(address string) entry { return entry{address: address} })
+}
+
+// memberAddresses returns the addresses at which a member of a cluster has answered.
+func memberAddresses(seats []seat) []string {
+	return lists.Collect(seats, func(s seat) (string, bool) { return s.address, s.presence == member })
 }

@@ -69,10 +69,7 @@ func Make(ctx context.Context, o Options) (Result, error) {
 	if len(o.Members) == 0 {
 		return foundAlone(ctx, o)
 	}
-	m := maker{Options: o}
-	for _, address := range o.Members {
-		m.list = append(m.list, entry{address: address})
-	}
+	m := maker{Options: o, list: listOfAddresses(o.Members)}
 	if o.Join.Token != "" {
 		if _, err := transport.ParseToken(o.Join.Token); err != nil {
 			return Result{}, err
@@ -149,12 +146,7 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 	if err != nil {
 		return res, "", err
 	}
-	var members []string
-	for _, s := range seats {
-		if s.presence == member {
-			members = append(members, s.address)
-		}
-	}
+	members := memberAddresses(seats)
 	if members, waitsFor = m.ofOneCluster(ctx, seats, members); waitsFor != "" {
 		return res, waitsFor, nil
 	}

@@ -95,10 +95,8 @@ func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(address string) bool { return slices.Contains(b, address) })
 }
 
-func resolved(ctx context.Context, addresses []string) (l list) {
-	for _, address := range addresses {
-		l = append(l, entry{address: address})
-	}
+func resolved(ctx context.Context, addresses []string) list {
+	l := listOfAddresses(addresses)
 	l.resolve(ctx)
 	return l
 }
