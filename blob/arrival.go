@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -92,10 +93,7 @@ func (a *Arrival) CopyTo(ctx context.Context, w io.Writer) error {
 			copied += int64(n)
 			continue
 		}
-		select {
-		case <-grown:
-		case <-ctx.Done():
-		}
+		await.Next(ctx, grown, nil)
 	}
 	return ctx.Err()
 }

@@ -125,9 +125,7 @@ func (d *deltaCache) get(ctx context.Context, ref manifest.BlobRef, base manifes
 			err := d.make(ctx, m, ref, base)
 			d.finish(m, err)
 		}
-		select {
-		case <-m.done:
-		case <-ctx.Done():
+		if !await.Next(ctx, m.done, nil) {
 			d.release(m)
 			return nil
 		}
@@ -200,9 +198,7 @@ func (d *deltaCache) make(ctx context.Context, m *cachedDelta, ref manifest.Blob
 	if m.form == formDictionary {
 		err = d.encodeWithDictionary(out, old, size, content, ref.Size)
 	} else {
-		select {
-		case d.slots <- struct{}{}:
-		case <-ctx.Done():
+		if !await.Send(ctx, d.slots, struct{}{}) {
 			m.form = formWhole
 			return ctx.Err()
 		}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -123,10 +124,7 @@ func (f *fetch) begin(blobs []manifest.BlobRef, bases manifest.Bases) {
 // peersFor returns how many peers are asked at a time. Large blobs count as well as many, because one
 // connection does not fill a long line.
 func peersFor(queue []*fetchItem) int {
-	var size int64
-	for _, it := range queue {
-		size += it.ref.Size
-	}
+	size := lists.Sum(queue, func(it *fetchItem) int64 { return it.ref.Size })
 	bySize := min(len(queue), int(size/fetchBytes))
 	return min(fetchPeers, max(bySize, len(queue)/(fetchChunk/4)+1))
 }

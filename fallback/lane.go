@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
@@ -86,14 +87,9 @@ func (p *Push) lane(key laneKey) *lane {
 }
 
 func (l *lane) run() {
-	for {
-		select {
-		case b := <-l.in:
-			if err := l.session(b); err != nil && l.push.ctx.Err() == nil {
-				l.push.logger.Warn("a stream to another node has ended early", "peer", string(l.key.peer), "error", err)
-			}
-		case <-l.push.ctx.Done():
-			return
+	for b := range await.Values(l.push.ctx, l.in) {
+		if err := l.session(b); err != nil && l.push.ctx.Err() == nil {
+			l.push.logger.Warn("a stream to another node has ended early", "peer", string(l.key.peer), "error", err)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package fallback
 import (
 	"github.com/klauspost/compress/s2"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -68,12 +69,9 @@ func (u *unpacker) decode(packed []byte) ([]byte, error) {
 }
 
 // wireSize returns how many bytes of content a message carries as it is sent.
-func wireSize(pieces []*pb.Piece, packed []byte) (n int) {
+func wireSize(pieces []*pb.Piece, packed []byte) int {
 	if len(packed) > 0 {
 		return len(packed)
 	}
-	for _, p := range pieces {
-		n += len(p.GetData())
-	}
-	return n
+	return lists.Sum(pieces, func(p *pb.Piece) int { return len(p.GetData()) })
 }

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -53,11 +55,7 @@ type inboundBatch struct {
 
 // refs returns the blobs without their bases.
 func (b *inboundBatch) refs() []manifest.BlobRef {
-	refs := make([]manifest.BlobRef, len(b.blobs))
-	for i, n := range b.blobs {
-		refs[i] = n.BlobRef
-	}
-	return refs
+	return lists.Map(b.blobs, func(n blobInfo) manifest.BlobRef { return n.BlobRef })
 }
 
 // want is a blob of one or more open batches.
@@ -306,16 +304,12 @@ func (r *receiver) finish(id uint64) error {
 
 // wastedBlobs returns the blobs of a batch that came in a form that was of no use. It
 // does so once for each batch.
-func (r *receiver) wastedBlobs(b *inboundBatch) (again [][]byte) {
+func (r *receiver) wastedBlobs(b *inboundBatch) [][]byte {
 	if b.neededAgain || b.refused {
 		return nil
 	}
-	for _, ref := range b.blobs {
-		if r.wants[ref.Digest].wholeNeeded && !r.push.store.Has(ref.Digest) {
-			again = append(again, ref.Digest[:])
-		}
-	}
-	return again
+	wasted := lists.Filter(b.blobs, func(ref blobInfo) bool { return r.wants[ref.Digest].wholeNeeded && !r.push.store.Has(ref.Digest) })
+	return lists.Map(wasted, func(ref blobInfo) []byte { return ref.Digest[:] })
 }
 
 // keepAlive tells the sender that this node is still working, unless an answer is
@@ -326,10 +320,7 @@ func (r *receiver) keepAlive() {
 }
 
 func (r *receiver) sendKeepalive() {
-	select {
-	case r.out <- &pb.PushResponse{Deltas: true, Unpacks: true}:
-	default: // an answer is already on its way
-	}
+	await.Offer(r.out, &pb.PushResponse{Deltas: true, Unpacks: true}) // if it is full, an answer is already on its way
 }
 
 // complete asks the flusher to flush a batch and to send its receipt.
@@ -340,14 +331,8 @@ func (r *receiver) complete(id uint64) error {
 // flush makes complete batches durable and sends their receipts. All batches that end
 // during one flush share the next one.
 func (r *receiver) flush() {
-	for {
-		var ids []uint64
-		select {
-		case id := <-r.ended:
-			ids = append(ids, id)
-		case <-r.ctx.Done():
-			return
-		}
+	for first := range await.Values(r.ctx, r.ended) {
+		ids := []uint64{first}
 		for len(r.ended) > 0 { // no other goroutine receives from it
 			ids = append(ids, <-r.ended)
 		}

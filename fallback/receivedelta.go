@@ -11,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -93,12 +94,10 @@ func (t *blobReceiver) patch(form uint32, base manifest.Digest, in *spool) error
 // awaitSlot waits until a delta may be applied; only a few are at a time.
 func (t *blobReceiver) awaitSlot() error {
 	defer t.push.keepingAlive(t.keepAlive)()
-	select {
-	case t.push.deltas.slots <- struct{}{}:
-		return nil
-	case <-t.push.ctx.Done():
+	if !await.Send(t.push.ctx, t.push.deltas.slots, struct{}{}) {
 		return ErrClosed
 	}
+	return nil
 }
 
 // keepAliveReader tells the sender now and then that this node is still working.

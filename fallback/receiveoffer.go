@@ -3,6 +3,7 @@ package fallback
 import (
 	"fmt"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -88,10 +89,7 @@ func (r *receiver) awaitFetches(in *inboundBatch, fetched []*incomingBlob) error
 		for _, v := range fetched {
 			v.wait(r.ctx, r.push.limits.switchTimeout)
 		}
-		select {
-		case r.waitResults <- waitResult{id: in.id, fetched: true}:
-		case <-r.ctx.Done():
-		}
+		await.Send(r.ctx, r.waitResults, waitResult{id: in.id, fetched: true})
 	}) {
 		return ErrClosed
 	}

@@ -3,6 +3,7 @@ package fallback
 import (
 	"context"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -17,17 +18,10 @@ type waitResult struct {
 // readParcels reads offered parcels from the share, one after another, on a goroutine
 // of its own. Other batches can arrive meanwhile.
 func (r *receiver) readParcels() {
-	for {
-		select {
-		case b := <-r.parcels:
-			t := waitResult{id: b.id}
-			t.failed, t.unstored = r.readParcel(b)
-			select {
-			case r.waitResults <- t:
-			case <-r.ctx.Done():
-				return
-			}
-		case <-r.ctx.Done():
+	for b := range await.Values(r.ctx, r.parcels) {
+		t := waitResult{id: b.id}
+		t.failed, t.unstored = r.readParcel(b)
+		if !await.Send(r.ctx, r.waitResults, t) {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -189,9 +190,7 @@ func receiveAll[M any](ctx context.Context, cancel context.CancelCauseFunc, recv
 			}
 			return
 		}
-		select {
-		case in <- m:
-		case <-ctx.Done():
+		if !await.Send(ctx, in, m) {
 			return
 		}
 	}
@@ -200,21 +199,12 @@ func receiveAll[M any](ctx context.Context, cancel context.CancelCauseFunc, recv
 // sendAll sends messages until a Send fails or ctx ends. It reports the result of each
 // Send to sent, unless sent is nil.
 func sendAll[M any](ctx context.Context, send func(M) error, out <-chan M, sent chan<- error) {
-	for {
-		select {
-		case m := <-out:
-			err := send(m)
-			if sent != nil {
-				select {
-				case sent <- err:
-				case <-ctx.Done():
-					return
-				}
-			}
-			if err != nil {
-				return
-			}
-		case <-ctx.Done():
+	for m := range await.Values(ctx, out) {
+		err := send(m)
+		if sent != nil && !await.Send(ctx, sent, err) {
+			return
+		}
+		if err != nil {
 			return
 		}
 	}

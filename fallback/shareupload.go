@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -24,10 +25,7 @@ func (p *Push) newShareUpload(plan []laneBatches, nodes []cluster.NodeID) *share
 	if p.share == nil || plan[0].class == eager {
 		return nil
 	}
-	l := &shareUpload{share: p.share, readers: map[cluster.NodeID]bool{}}
-	for _, id := range p.share.Readers(nodes) {
-		l.readers[id] = true
-	}
+	l := &shareUpload{share: p.share, readers: lists.Set(p.share.Readers(nodes))}
 	if len(l.readers) < minShareReaders {
 		return nil
 	}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/browse"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // pageCluster shows the whole cluster to the status page. It is a browse.Source.
@@ -20,11 +22,8 @@ type pageCluster struct {
 }
 
 // Trees implements browse.Source.
-func (c pageCluster) Trees() (names []string) {
-	for _, t := range c.node.log.Trees() {
-		names = append(names, t.Name)
-	}
-	return names
+func (c pageCluster) Trees() []string {
+	return lists.Map(c.node.log.Trees(), func(t machine.TreeInfo) string { return t.Name })
 }
 
 // Members implements browse.Source.

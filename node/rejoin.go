@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
@@ -118,17 +119,10 @@ func rejoinOptions(o Options, c Credential) offline.JoinOptions {
 
 // joinAddresses lists where a node asks to join again: at the Raft members that it knew, then at its seeds.
 func joinAddresses(cfg config.Config, book *peers.Book, own string) (addresses []string) {
-	for _, m := range book.Members() {
-		if m.Role != cluster.Follower {
-			addresses = append(addresses, m.Address)
-		}
-	}
+	seated := lists.Filter(book.Members(), func(m cluster.Member) bool { return m.Role != cluster.Follower })
+	addresses = lists.Map(seated, func(m cluster.Member) string { return m.Address })
 	slices.Sort(addresses)
-	for _, seed := range cfg.Seeds {
-		if !slices.Contains(addresses, seed) {
-			addresses = append(addresses, seed)
-		}
-	}
+	addresses = lists.AppendNew(addresses, cfg.Seeds...)
 	return slices.DeleteFunc(addresses, func(a string) bool { return a == own })
 }
 

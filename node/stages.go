@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/pulse"
@@ -89,10 +91,7 @@ func (s *stages) closer(name string, limit time.Duration, fn func() error) *stag
 }
 
 func (s *stages) fail(err error) {
-	select {
-	case s.failed <- err:
-	default: // only the first is told
-	}
+	await.Offer(s.failed, err) // only the first is told
 }
 
 // StuckError means that parts of the node did not end in time.
@@ -137,11 +136,7 @@ func (s *stages) stop() error {
 
 // stuckInside lists the stuck loops that a restart may help. It leaves out those that work on
 // trees, the share or other machines, because a new process would wait for the same mount.
-func (n *process) stuckInside() (loops []string) {
-	for _, l := range n.loops.Stuck(time.Now()) {
-		if l.Scope == pulse.Inside {
-			loops = append(loops, l.String())
-		}
-	}
-	return loops
+func (n *process) stuckInside() []string {
+	inside := lists.Filter(n.loops.Stuck(time.Now()), func(l pulse.Stuck) bool { return l.Scope == pulse.Inside })
+	return lists.Map(inside, pulse.Stuck.String)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/remote"
@@ -155,12 +156,8 @@ const refreshTimeout = 250 * time.Millisecond
 
 // silentMembers names the members that do not answer, in brackets. It returns "" if all answer.
 func (n *Node) silentMembers() string {
-	var names []string
-	for _, m := range n.members.All() {
-		if m.ID != n.file.Node && !n.peers.Alive(m.ID) {
-			names = append(names, m.Name+" at "+m.Address)
-		}
-	}
+	silent := lists.Filter(n.members.All(), func(m cluster.Member) bool { return m.ID != n.file.Node && !n.peers.Alive(m.ID) })
+	names := lists.Map(silent, func(m cluster.Member) string { return m.Name + " at " + m.Address })
 	if len(names) == 0 {
 		return ""
 	}

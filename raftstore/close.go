@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -70,13 +71,10 @@ func (s *Store) handOver() {
 // instead.
 func (s *Store) leadsOthers() bool { return s.raft.State() == raft.Leader && len(s.otherVoters()) > 0 }
 
-func (s *Store) otherVoters() (ids []cluster.NodeID) {
-	for _, srv := range s.raft.GetConfiguration().Configuration().Servers {
-		if id := cluster.NodeID(srv.ID); srv.Suffrage == raft.Voter && id != s.cfg.ID {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+func (s *Store) otherVoters() []cluster.NodeID {
+	servers := s.raft.GetConfiguration().Configuration().Servers
+	others := lists.Filter(servers, func(srv raft.Server) bool { return srv.Suffrage == raft.Voter && cluster.NodeID(srv.ID) != s.cfg.ID })
+	return lists.Map(others, func(srv raft.Server) cluster.NodeID { return cluster.NodeID(srv.ID) })
 }
 
 // transfer asks Raft to make another voter the leader: the voter to, or the one

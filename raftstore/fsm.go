@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -88,12 +89,8 @@ func (f *fsm) StoreConfiguration(index uint64, c raft.Configuration) {
 }
 
 func (f *fsm) configure(index uint64, c raft.Configuration) {
-	var voters []string
-	for _, s := range c.Servers {
-		if s.Suffrage == raft.Voter {
-			voters = append(voters, string(s.ID))
-		}
-	}
+	voting := lists.Filter(c.Servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter })
+	voters := lists.Map(voting, func(s raft.Server) string { return string(s.ID) })
 	if f.voters != nil && !slices.Equal(f.voters, voters) {
 		f.votersChanged.Store(index)
 	}

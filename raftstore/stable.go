@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // saveRetryInterval is the pause after the term or the vote could not be saved.
@@ -66,10 +68,7 @@ func (s *retryingStableStore) save(do func() error) error {
 			s.logger.Error("Raft's term or vote cannot be saved; this node stays silent until it can", "err", err)
 		}
 		if again == nil {
-			select {
-			case s.failed <- fmt.Errorf("the log's disk has failed: Raft's term or vote cannot be saved: %w", err):
-			default:
-			}
+			await.Offer(s.failed, fmt.Errorf("the log's disk has failed: Raft's term or vote cannot be saved: %w", err))
 		}
 		select {
 		case <-again:

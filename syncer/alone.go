@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -42,10 +43,7 @@ func (s *Syncer) checkAlone(ctx context.Context, e loop.Propose) {
 	if err != nil {
 		return // ctx has ended
 	}
-	newer := make(map[manifest.Path]bool, len(e.Changes))
-	for _, c := range e.Changes {
-		newer[c.Path] = true
-	}
+	newer := lists.SetOf(e.Changes, func(c manifest.Change) manifest.Path { return c.Path })
 	e.Changes = append(slices.DeleteFunc(waiting, func(c manifest.Change) bool { return newer[c.Path] }), e.Changes...)
 	why := loop.ErrAlone
 	if s.cfg.VoterFull != nil && s.cfg.VoterFull() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -119,19 +120,16 @@ func (s *Syncer) unreadCommits() (commits []manifest.Commit, whole bool) {
 // lately lists the commits up to a revision that are within the window of the
 // deletion guard, by the authors' clocks. With them the guard continues the count
 // of the last run.
-func (s *Syncer) lately(upTo manifest.Revision) (lately []manifest.Commit) {
+func (s *Syncer) lately(upTo manifest.Revision) []manifest.Commit {
 	for _, reach := range []manifest.Revision{1000, 100} { // the history mostly has the first number of revisions, and always the second
 		commits, whole := s.cfg.Log.Since(s.cfg.Tree, upTo-min(upTo, reach))
 		if !whole {
 			continue
 		}
 		now, window := s.cfg.Now(), s.cfg.Loop.Window
-		for _, c := range commits {
-			if c.Revision <= upTo && now.Sub(time.Unix(0, c.Time)).Abs() <= window {
-				lately = append(lately, c)
-			}
-		}
-		break
+		return lists.Filter(commits, func(c manifest.Commit) bool {
+			return c.Revision <= upTo && now.Sub(time.Unix(0, c.Time)).Abs() <= window
+		})
 	}
-	return lately
+	return nil
 }

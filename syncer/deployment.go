@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
@@ -29,9 +30,7 @@ func (s *Syncer) Deployable(ctx context.Context) (unread []manifest.Path, err er
 		return nil, err
 	}
 	status, err := ask(ctx, s, (*loop.Loop).Status)
-	for _, t := range slices.Concat(status.Busy, status.Unread) {
-		unread = append(unread, t.Path)
-	}
+	unread = lists.Map(slices.Concat(status.Busy, status.Unread), func(t loop.Trouble) manifest.Path { return t.Path })
 	return unread, err
 }
 

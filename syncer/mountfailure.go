@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // The end of a nonce tells the other nodes about failovers. The log and earlier versions only compare
@@ -52,12 +53,8 @@ func (s mountView) nonceLeftBy(id cluster.NodeID) (string, bool) {
 	if nonce, ok := s.found[id]; ok {
 		return nonce, true
 	}
-	for _, n := range s.formerMates {
-		if n.Node == id {
-			return n.Nonce, true
-		}
-	}
-	return "", false
+	mate, ok := lists.Find(s.formerMates, func(n cluster.NodeNonce) bool { return n.Node == id })
+	return mate.Nonce, ok
 }
 
 // withFailuresRead returns mates, with the nonces beside the tree in place of those that report an earlier failure.

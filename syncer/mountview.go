@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // The settings of a tree's storage.
@@ -190,13 +191,9 @@ func (s mountView) report() cluster.MountReport {
 	}
 }
 
-func (s mountView) nonces(nonces map[cluster.NodeID]string) (out []cluster.NodeNonce) {
-	for _, id := range slices.Sorted(maps.Keys(nonces)) {
-		if s.member(id) {
-			out = append(out, cluster.NodeNonce{Node: id, Nonce: nonces[id]})
-		}
-	}
-	return out
+func (s mountView) nonces(nonces map[cluster.NodeID]string) []cluster.NodeNonce {
+	members := lists.Filter(slices.Sorted(maps.Keys(nonces)), s.member)
+	return lists.Map(members, func(id cluster.NodeID) cluster.NodeNonce { return cluster.NodeNonce{Node: id, Nonce: nonces[id]} })
 }
 
 // same compares two reports without the id for a new mount.
@@ -206,9 +203,5 @@ func same(a, b cluster.MountReport) bool {
 }
 
 func (s mountView) names(ids []cluster.NodeID) string {
-	var out []string
-	for _, id := range ids {
-		out = append(out, s.name(id))
-	}
-	return strings.Join(out, ", ")
+	return strings.Join(lists.Map(ids, s.name), ", ")
 }

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -48,10 +49,8 @@ func (s *Syncer) propose(ctx context.Context, e loop.Propose, marker string) {
 	if size >= worktree.BigFile {
 		tokens = s.bigProposals
 	}
-	select {
-	case <-ctx.Done():
+	if !await.Send(ctx, tokens, struct{}{}) {
 		return
-	case tokens <- struct{}{}:
 	}
 	defer func() { <-tokens }()
 	if !s.tree.Begin(ctx, marker, e.Begun) {

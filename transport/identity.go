@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -155,11 +156,7 @@ func (i *Identity) Trusts(fp string) bool {
 
 // Trusted lists the fingerprints of the CAs in the CA file.
 func (i *Identity) Trusted() []string {
-	var prints []string
-	for _, c := range i.now.Load().roots {
-		prints = append(prints, fingerprint(c))
-	}
-	return prints
+	return lists.Map(i.now.Load().roots, fingerprint)
 }
 
 // Issuer returns the fingerprint of the root CA of this node's certificate, and

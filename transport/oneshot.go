@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // DialAs connects to an address as a member, for commands that run once. Any
@@ -61,10 +62,7 @@ func shakeAsJoiner(ctx context.Context, timeout time.Duration, addr string, veri
 // verifyFingerprint checks that a presented certificate has the fingerprint
 // and that the leaf is signed by it.
 func verifyFingerprint(addr string, presented []*x509.Certificate, want string) error {
-	refused := &FingerprintError{Addr: addr, Want: want}
-	for _, c := range presented {
-		refused.Have = append(refused.Have, fingerprint(c))
-	}
+	refused := &FingerprintError{Addr: addr, Want: want, Have: lists.Map(presented, fingerprint)}
 	i := slices.Index(refused.Have, want)
 	if i < 0 {
 		return refused

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -125,8 +126,5 @@ func dirents(fd int) (list []dirent, err error) {
 // names lists the names in an open directory, sorted.
 func names(fd int) (list []string, err error) {
 	all, err := dirents(fd)
-	for _, d := range all {
-		list = append(list, d.name)
-	}
-	return list, err
+	return lists.Map(all, func(d dirent) string { return d.name }), err
 }

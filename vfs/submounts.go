@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -32,10 +33,7 @@ type mountWatch struct {
 // Submounts returns the writable mounts of file servers inside a local directory. The caller has to resolve
 // symlinks first. It touches no mount. replicated selects among them, and nil selects all.
 func Submounts(dir string, replicated func(manifest.Path) bool) manifest.Subtrees {
-	var dirs []manifest.Path
-	for _, m := range mountsInside(dir, replicated) {
-		dirs = append(dirs, m.pathIn(dir))
-	}
+	dirs := lists.Map(mountsInside(dir, replicated), func(m Mount) manifest.Path { return m.pathIn(dir) })
 	return manifest.SubtreesOf(dirs...)
 }
 

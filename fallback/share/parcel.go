@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -68,11 +69,8 @@ func parcelName(refs []manifest.BlobRef) string {
 	return h.Digest().String()
 }
 
-func sizeOf(refs []manifest.BlobRef) (size int64) {
-	for _, r := range refs {
-		size += r.Size
-	}
-	return size
+func sizeOf(refs []manifest.BlobRef) int64 {
+	return lists.Sum(refs, func(r manifest.BlobRef) int64 { return r.Size })
 }
 
 // Put writes a parcel, unless it is on the share already, and counts the caller as a

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -27,16 +28,9 @@ func (d *planner) judgeDeletions(leaving []*worktree.Surveyed) []*worktree.Surve
 		d.plan.excused = max(0, len(change.Missing)-len(displaced)-(verdict.Lost-d.recent))
 		return leaving
 	}
-	for _, f := range change.New {
-		d.plan.addedInHold = append(d.plan.addedInHold, []byte(f.Path))
-	}
-	for _, f := range change.Missing {
-		d.plan.heldDeletions = append(d.plan.heldDeletions, []byte(f.Path))
-	}
-	d.heldFiles = map[manifest.Path]bool{}
-	for _, v := range displaced {
-		d.heldFiles[v.Path] = true
-	}
+	d.plan.addedInHold = lists.Map(change.New, func(f loss.New) []byte { return []byte(f.Path) })
+	d.plan.heldDeletions = lists.Map(change.Missing, func(f loss.Missing) []byte { return []byte(f.Path) })
+	d.heldFiles = lists.SetOf(displaced, func(v *worktree.Surveyed) manifest.Path { return v.Path })
 	for _, v := range lost {
 		if v.Entry.IsDir() {
 			keepParents(d.keptDirs, v.Path)
@@ -100,11 +94,7 @@ func (d *planner) netChange(leaving []*worktree.Surveyed) loss.Change {
 }
 
 func pathSet(paths [][]byte) map[manifest.Path]bool {
-	set := make(map[manifest.Path]bool, len(paths))
-	for _, p := range paths {
-		set[manifest.Path(p)] = true
-	}
-	return set
+	return lists.SetOf(paths, func(p []byte) manifest.Path { return manifest.Path(p) })
 }
 
 // adoptPresetLimit gives a tree that was never pushed to the limit that a cluster's new tree gets with its preset.

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/time/rate"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/pieces"
 )
 
@@ -125,12 +126,7 @@ func (l *link) explain(err error) error {
 // sendHeartbeats tells the other end regularly that this one is alive.
 func (l *link) sendHeartbeats(ctx context.Context) {
 	defer l.beat.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-l.beat.C:
-		}
+	for await.Next(ctx, nil, l.beat.C) {
 		l.mu.Lock()
 		var err error
 		if !l.sent {

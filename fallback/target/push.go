@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -293,10 +294,8 @@ func (x *treePush) read() error {
 		return fmt.Errorf("what the target ignores: %w", err)
 	}
 	x.sum.Total = 0
-	named, odd := map[manifest.Path]bool{}, map[manifest.Path]string{}
-	for _, l := range left {
-		named[l.Path] = true
-	}
+	odd := map[manifest.Path]string{}
+	named := lists.SetOf(left, func(l Line) manifest.Path { return l.Path })
 	x.want = m.Clone()        // most entries stay as they are
 	for p, n := range m.All { // directories come before what is in them
 		e := n.Entry.Bare()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -236,10 +237,7 @@ func (f *contentReceiver) wantEnded(i int, how uint32, err error) error {
 
 // receiveGroup stores several small files that were packed together.
 func (f *contentReceiver) receiveGroup(m *pb.PushContent) error {
-	var total int64
-	for _, w := range m.GetWants() {
-		total += f.x.wants[w].entry.Size
-	}
+	total := lists.Sum(m.GetWants(), func(w uint64) int64 { return f.x.wants[w].entry.Size })
 	if m.GetHow() != howPacked || total > delta.SmallLimit {
 		return fmt.Errorf("%w: a group of %d bytes", ErrProtocol, total)
 	}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
@@ -21,7 +22,7 @@ func (x *treeReceiver) keepReplaced(steps []loop.Step) []loop.Step {
 			lacking = append(lacking, l.Path)
 		}
 	}
-	var old, fresh []loss.File
+	var fresh []loss.File
 	for _, p := range lacking {
 		if v := surveyedAt(x.disk, p); v == nil || v.Result == loop.Gone {
 			fresh = append(fresh, loss.File{Path: p})
@@ -30,11 +31,8 @@ func (x *treeReceiver) keepReplaced(steps []loop.Step) []loop.Step {
 	if len(fresh) == 0 {
 		return steps
 	}
-	for _, st := range steps {
-		if st.Op == loop.Remove && st.Expect.Entry.IsLeaf() {
-			old = append(old, fileOf(st.Path, st.Expect.Entry))
-		}
-	}
+	removals := lists.Filter(steps, func(st loop.Step) bool { return st.Op == loop.Remove && st.Expect.Entry.IsLeaf() })
+	old := lists.Map(removals, func(st loop.Step) loss.File { return fileOf(st.Path, st.Expect.Entry) })
 	// Any of the related files may be the one that is replaced.
 	kept := loss.Related(old, fresh)
 	for _, f := range old {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -125,11 +126,6 @@ func (s Summary) Failed() int { return s.lines(WhatFailed) }
 // Differences counts the differences that a dry run has found.
 func (s Summary) Differences() int { return len(s.Lines) - s.Vanished() }
 
-func (s Summary) lines(what string) (n int) {
-	for _, l := range s.Lines {
-		if l.What == what {
-			n++
-		}
-	}
-	return n
+func (s Summary) lines(what string) int {
+	return lists.Count(s.Lines, func(l Line) bool { return l.What == what })
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -77,10 +78,7 @@ func (s *treeState) admit(cluster string, incarnation, revision uint64) error {
 
 // recent counts the deletions within the window. It keeps those that lie in the future
 // because the clock was set back.
-func (s *treeState) recent(now time.Time) (n int) {
+func (s *treeState) recent(now time.Time) int {
 	s.Deletes = slices.DeleteFunc(s.Deletes, func(d deletion) bool { return now.Sub(d.At).Abs() >= deleteWindow })
-	for _, d := range s.Deletes {
-		n += d.Count
-	}
-	return n
+	return lists.Sum(s.Deletes, func(d deletion) int { return d.Count })
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -71,23 +72,15 @@ func loadPushedSums(src Source) *pushedSums {
 }
 
 // roots returns the root digests of the trees but one.
-func (s *pushedSums) roots(except []byte) (roots [][]byte) {
-	for _, t := range s.trees {
-		if !bytes.Equal(t.root, except) {
-			roots = append(roots, t.root)
-		}
-	}
-	return roots
+func (s *pushedSums) roots(except []byte) [][]byte {
+	others := lists.Filter(s.trees, func(t treeSums) bool { return !bytes.Equal(t.root, except) })
+	return lists.Map(others, func(t treeSums) []byte { return t.root })
 }
 
 // of returns the sums of a tree, or nil.
 func (s *pushedSums) of(root []byte) []byte {
-	for _, t := range s.trees {
-		if bytes.Equal(t.root, root) {
-			return t.sums
-		}
-	}
-	return nil
+	found, _ := lists.Find(s.trees, func(t treeSums) bool { return bytes.Equal(t.root, root) })
+	return found.sums
 }
 
 // add makes a tree the newest one.

@@ -14,8 +14,10 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -110,11 +112,7 @@ func (k *targetPusher) trees() []string {
 	if len(k.target.Trees) > 0 {
 		return k.target.Trees
 	}
-	var names []string
-	for _, t := range k.u.cfg.Log.Trees() {
-		names = append(names, t.Name)
-	}
-	return names
+	return lists.Map(k.u.cfg.Log.Trees(), func(t machine.TreeInfo) string { return t.Name })
 }
 
 // mayHaveChanges reports whether there may be something to push. Revisions of other

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
@@ -156,11 +157,8 @@ func (u *Upkeep) look(ctx context.Context, running *sync.WaitGroup) {
 }
 
 // names returns the names of all targets of the cluster.
-func (u *Upkeep) names() (names []string) {
-	for _, t := range u.cfg.Log.Targets() {
-		names = append(names, t.Name)
-	}
-	return names
+func (u *Upkeep) names() []string {
+	return lists.Map(u.cfg.Log.Targets(), func(t cluster.Target) string { return t.Name })
 }
 
 // States returns the states of the targets that this member pushes to, sorted by name.

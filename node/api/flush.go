@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/trees"
@@ -27,10 +28,7 @@ const flushTimeout = 20 * time.Second
 // flushMembers has the other members commit the edits that wait there. The log alone does not show these edits,
 // because the only voter has a quorum before any member has noticed its return. It returns why members have not done so.
 func (s *localService) flushMembers(ctx context.Context, open []*trees.Tree) (map[string]string, error) {
-	req := &pb.FlushRequest{}
-	for _, t := range open {
-		req.Trees = append(req.Trees, t.Config.Name)
-	}
+	req := &pb.FlushRequest{Trees: lists.Map(open, func(t *trees.Tree) string { return t.Config.Name })}
 	others := slices.DeleteFunc(slices.Clone(s.cfg.Log.Members()), func(m cluster.Member) bool { return m.ID == s.cfg.Self || m.Witness })
 	hearing, cancel := context.WithTimeout(ctx, peers.HelloTimeout+time.Second)
 	defer cancel()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
@@ -242,10 +243,7 @@ func (r *decisionResult) dropRefused(ctx context.Context, list []*trees.Tree, pa
 // Conflicts lists, restores or drops the edits that were saved as conflicts.
 func (s *localService) Conflicts(ctx context.Context, req *pb.ConflictsRequest) (*pb.ConflictsResponse, error) {
 	res := &pb.ConflictsResponse{}
-	wanted := map[string]bool{}
-	for _, id := range req.GetIds() {
-		wanted[id] = true
-	}
+	wanted := lists.Set(req.GetIds())
 	list := req.GetAction() == "list"
 	open, missing := s.cfg.Trees.Ready(ctx, nil)
 	for _, t := range open {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/export"
 	"github.com/gatesync/gatesync/proto"
@@ -133,10 +134,7 @@ func (s *localService) FetchContent(ctx context.Context, req *pb.FetchContentReq
 	}
 	// The error says less than a second look does.
 	_ = s.cfg.Carrier.Fetch(ctx, missing, nil, func(manifest.Digest, error) {})
-	for _, ref := range missing {
-		if !s.cfg.Blobs.Has(ref.Digest) {
-			res.Missing = append(res.Missing, ref.Digest[:])
-		}
-	}
+	absent := lists.Filter(missing, func(ref manifest.BlobRef) bool { return !s.cfg.Blobs.Has(ref.Digest) })
+	res.Missing = lists.Map(absent, func(ref manifest.BlobRef) []byte { return ref.Digest[:] })
 	return res, ctx.Err()
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/release"
@@ -115,10 +116,7 @@ func rootMissing(t *trees.Tree) bool {
 
 // converge does the work, and adds to notes what it has not waited for.
 func (r Resync) converge(ctx context.Context, set *trees.Set, notes *pb.Summary) error {
-	ran := make([]bool, len(r.Trees))
-	for i, t := range r.Trees {
-		ran[i] = t.Release.GatewayRan(ctx, r.noDaemon)
-	}
+	ran := lists.Map(r.Trees, func(t *trees.Tree) bool { return t.Release.GatewayRan(ctx, r.noDaemon) })
 	if err := set.Settle(ctx, r.Trees); errors.Is(err, worktree.ErrRootLost) && slices.ContainsFunc(r.Trees, rootMissing) {
 		return fmt.Errorf("%w; mount it if it is on another disk, or `gatesync restore` makes it anew", err)
 	} else if err != nil {

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
@@ -33,11 +35,8 @@ func (s *localService) rolloutsKnown() error {
 	if s.cfg.Log.RolloutsKnown() {
 		return nil
 	}
-	var names []string
 	_, waits := leader.NextFormat(s.cfg.Log.Format(), logformat.Max, s.cfg.Log.Members())
-	for _, m := range waits {
-		names = append(names, m.Name)
-	}
+	names := lists.Map(waits, func(m cluster.Member) string { return m.Name })
 	if len(names) == 0 {
 		return refused("the cluster has no rollouts yet: it is being upgraded at this moment, so try again")
 	}

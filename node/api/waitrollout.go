@@ -122,11 +122,7 @@ func takenBack(log localLog, tree string, rev manifest.Revision) error {
 	return nil
 }
 
-func treeNames(log interface{ Trees() []machine.TreeInfo }, only string) (names []string) {
-	for _, t := range log.Trees() {
-		if only == "" || t.Name == only {
-			names = append(names, t.Name)
-		}
-	}
-	return names
+func treeNames(log interface{ Trees() []machine.TreeInfo }, only string) []string {
+	chosen := lists.Filter(log.Trees(), func(t machine.TreeInfo) bool { return only == "" || t.Name == only })
+	return lists.Map(chosen, func(t machine.TreeInfo) string { return t.Name })
 }

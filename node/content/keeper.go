@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/wait"
@@ -124,9 +125,7 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 		k.missing.Store(uint64(len(missing)))
 		k.looked.Store(uint64(upTo))
 		left := work.Amount{Items: uint64(len(missing))}
-		for _, ref := range missing {
-			left.Bytes += uint64(ref.Size)
-		}
+		left.Bytes = lists.Sum(missing, func(ref manifest.BlobRef) uint64 { return uint64(ref.Size) })
 		work.Left(ctx, left)
 		if !k.reach(ctx, whole) {
 			continue

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -86,10 +87,7 @@ func (j *Cleanup) dropFor(short blob.Shortage) (dropped int, left bool, err erro
 // decides the order. If all of them together are too little for another large file, none is
 // dropped for it.
 func choose(here []oldVersion, newest manifest.Revision, short blob.Shortage) []oldVersion {
-	var all int64
-	for _, v := range here {
-		all += v.blob.Size
-	}
+	all := lists.Sum(here, func(v oldVersion) int64 { return v.blob.Size })
 	want := short.Large
 	if all < want {
 		want = short.Usual

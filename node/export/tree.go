@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
@@ -167,10 +168,7 @@ type Chunks func(*pb.BackupChunk) error
 
 // UnknownTree names the trees that there are.
 func UnknownTree(asked string, trees []machine.TreeInfo) error {
-	var names []string
-	for _, t := range trees {
-		names = append(names, t.Name)
-	}
+	names := lists.Map(trees, func(t machine.TreeInfo) string { return t.Name })
 	return status.Errorf(codes.NotFound, "the cluster has no tree %q, as far as this node knows; it has: %s", asked, cmp.Or(strings.Join(names, ", "), "none"))
 }
 

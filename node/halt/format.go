@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -35,10 +36,7 @@ func (f *Format) Active() uint32 {
 
 // Outdated records a member's report that this version is too old.
 func (f *Format) Outdated(err error) {
-	select {
-	case f.outdated <- err:
-	default: // the first one is enough
-	}
+	await.Offer(f.outdated, err) // the first one is enough
 }
 
 // Run ends with an error when this version does not understand the cluster's log.

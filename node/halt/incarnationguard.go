@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/members"
 	"github.com/gatesync/gatesync/node/peers"
@@ -102,10 +103,7 @@ func (l *IncarnationGuard) Refused(err error) {
 		}
 		return
 	}
-	select {
-	case l.refused <- err:
-	default: // the first one is enough
-	}
+	await.Offer(l.refused, err) // the first one is enough
 }
 
 // NoteIn makes IncarnationGuard list the members that it does not believe among the refusals of the

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -62,10 +63,7 @@ func (f *Forgetter) step(ctx context.Context) error {
 
 // due returns the next action, and nil if there is none.
 func (f *Forgetter) due() func(context.Context) error {
-	var all []Absence
-	for _, m := range f.Log.Members() {
-		all = append(all, Absence{m, f.Silence(m)})
-	}
+	all := lists.Map(f.Log.Members(), func(m cluster.Member) Absence { return Absence{m, f.Silence(m)} })
 	r := Retention{ForgetAfter: f.ForgetAfter(), Uptime: time.Since(f.Started)}
 	if blockers := DeadFormatBlockers(all, logformat.Max, r); len(blockers) > 0 {
 		return func(ctx context.Context) error { return f.waive(ctx, blockers[0]) }

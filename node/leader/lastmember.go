@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // FirstMember returns the member that should remain when all of them leave: the first one in the
@@ -57,12 +58,8 @@ func keepLast(members []Standing, seeds []string) {
 // DepartureObstacle says why a member that wants to leave cannot be forgotten: what it waits for, or
 // why it has to stay. Both are "" if it has no vote and may go.
 func DepartureObstacle(members []Standing, m Standing) (waits, stays string) {
-	var others []string
-	for _, o := range members {
-		if o.Leaving && o.Alive && o.ID != m.ID {
-			others = append(others, o.Name)
-		}
-	}
+	leaving := lists.Filter(members, func(o Standing) bool { return o.Leaving && o.Alive && o.ID != m.ID })
+	others := lists.Map(leaving, func(o Standing) string { return o.Name })
 	switch {
 	case m.Last && len(others) > 0:
 		return "it is the last voter, and waits for " + strings.Join(others, ", ") + " to leave", ""

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -129,18 +130,14 @@ func repair(r manifest.Rollout, gateways []Gateway) RolloutStep {
 // nextInLine returns the ids of the waiting gateways that can get the newest revision now, sorted by
 // name. Only those with the largest part of the change qualify, because that part must not reach a
 // further gateway before they were healthy with it.
-func nextInLine(r manifest.Rollout, waiting []Gateway) (ids []string) {
+func nextInLine(r manifest.Rollout, waiting []Gateway) []string {
 	largest := r.Base
 	for _, g := range waiting {
 		largest = max(largest, r.UpTo(g.ID))
 	}
 	slices.SortFunc(waiting, func(a, b Gateway) int { return cmp.Compare(a.Name, b.Name) })
-	for _, g := range waiting {
-		if r.UpTo(g.ID) == largest && g.Alive && !g.Held {
-			ids = append(ids, g.ID)
-		}
-	}
-	return ids
+	next := lists.Filter(waiting, func(g Gateway) bool { return r.UpTo(g.ID) == largest && g.Alive && !g.Held })
+	return lists.Map(next, func(g Gateway) string { return g.ID })
 }
 
 // allWell reports whether all gateways that have the newest revision are healthy.

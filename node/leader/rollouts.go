@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
@@ -204,11 +205,8 @@ func (c *RolloutControl) revert(ctx context.Context, v manifest.View, step Rollo
 		return err
 	}
 	mark := RolloutStep{Action: machine.RolloutRelease, Proven: true}
-	for _, n := range r.Nodes {
-		if n.UpTo >= r.BackTo() {
-			mark.Nodes = append(mark.Nodes, n.Node)
-		}
-	}
+	reached := lists.Filter(r.Nodes, func(n manifest.ReleasedNode) bool { return n.UpTo >= r.BackTo() })
+	mark.Nodes = lists.Map(reached, func(n manifest.ReleasedNode) string { return n.Node })
 	if err := c.steer(ctx, v.Tree, r.Epoch+1, mark, nil); err != nil { // the next Step tries again
 		c.Logger.Debug("the files that remain of a rollout are not marked as proven yet", "tree", v.Tree, "err", err)
 	}
@@ -283,9 +281,6 @@ func (c *RolloutControl) secure(ctx context.Context, v manifest.View, changes []
 	if err != nil {
 		return nil, fmt.Errorf("replicate the old files to a majority: %w", err)
 	}
-	receipts := make([]*pb.Receipt, len(given))
-	for i, g := range given {
-		receipts[i] = &pb.Receipt{Node: g.Node, Store: g.Store}
-	}
+	receipts := lists.Map(given, func(g manifest.Receipt) *pb.Receipt { return &pb.Receipt{Node: g.Node, Store: g.Store} })
 	return receipts, nil
 }

@@ -133,11 +133,8 @@ func (m *Members) Others() []cluster.Member {
 }
 
 // OtherIDs lists the ids of Others.
-func (m *Members) OtherIDs() (ids []cluster.NodeID) {
-	for _, o := range m.Others() {
-		ids = append(ids, o.ID)
-	}
-	return ids
+func (m *Members) OtherIDs() []cluster.NodeID {
+	return lists.Map(m.Others(), func(o cluster.Member) cluster.NodeID { return o.ID })
 }
 
 // NameOf returns the name of a member, or its id if the name is not known.

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
@@ -156,9 +157,7 @@ func read(ctx context.Context, feed *raftstore.Feed, to chan<- raftstore.Portion
 		if err != nil {
 			return err
 		}
-		select {
-		case to <- p:
-		case <-ctx.Done():
+		if !await.Send(ctx, to, p) {
 			if p.Content != nil {
 				_ = p.Content.Close()
 			}

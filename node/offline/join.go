@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
@@ -228,9 +229,7 @@ func joinRequest(cfg config.Config, tok transport.Token, j datadir.Joining, root
 		TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), Name: cfg.Name, Address: addr,
 		ClockNs: o.now().UnixNano(), Version: o.Version, Format: logformat.Max, RootClusters: roots, Follower: o.Follower,
 	}
-	for _, t := range cfg.Trees {
-		req.Trees = append(req.Trees, t.Name)
-	}
+	req.Trees = lists.Map(cfg.Trees, func(t config.Tree) string { return t.Name })
 	if cfg.TLS.Own() {
 		id, err := transport.LoadIdentity(datadir.IdentityFiles(cfg))
 		if err != nil {

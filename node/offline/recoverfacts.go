@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
@@ -131,13 +132,9 @@ func (f *RecoveryFacts) Needless() error {
 }
 
 // Newer lists the members that answer and have a longer log than this node.
-func (f *RecoveryFacts) Newer() (names []string) {
-	for _, m := range f.Members {
-		if m.Alive && (m.Last > f.LastIndex || m.Revision > f.Revision) {
-			names = append(names, m.Name)
-		}
-	}
-	return names
+func (f *RecoveryFacts) Newer() []string {
+	newer := lists.Filter(f.Members, func(m RecoveryMember) bool { return m.Alive && (m.Last > f.LastIndex || m.Revision > f.Revision) })
+	return lists.Map(newer, func(m RecoveryMember) string { return m.Name })
 }
 
 // askTimeout bounds the question to a member that is probably dead. It is long, because a

@@ -81,12 +81,8 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	if err := foundIdentity(cfg, made, state.Machine); err != nil {
 		return made, sum, err
 	}
-	var former []string
-	for _, m := range state.Machine.Members() {
-		if m.Role != cluster.Follower && m.Address != addr {
-			former = append(former, m.Address)
-		}
-	}
+	seated := lists.Filter(state.Machine.Members(), func(m cluster.Member) bool { return m.Role != cluster.Follower && m.Address != addr })
+	former := lists.Map(seated, func(m cluster.Member) string { return m.Address })
 	next := state.Machine.Incarnation().Next()
 	now := time.Now().UnixNano()
 	founder := cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Joined: now, Epoch: 1, Format: logformat.Max}
@@ -114,13 +110,8 @@ func fitsBackup(cfg config.Config, m *machine.Machine, sum backup.Summary, clust
 			return fmt.Errorf("a tree's directory belongs to cluster %s, the backup is of cluster %s: choose another directory", c, sum.Cluster)
 		}
 	}
-	var have, want []string
-	for _, t := range m.Trees() {
-		want = append(want, t.Name)
-	}
-	for _, t := range cfg.Trees {
-		have = append(have, t.Name)
-	}
+	want := lists.Map(m.Trees(), func(t machine.TreeInfo) string { return t.Name })
+	have := lists.Map(cfg.Trees, func(t config.Tree) string { return t.Name })
 	slices.Sort(have)
 	if !slices.Equal(have, want) {
 		return fmt.Errorf("the backup holds the trees %s, and %s were named: name each with --tree NAME=PATH", strings.Join(want, ", "), strings.Join(have, ", "))

@@ -401,11 +401,7 @@ func (p *Heartbeats) Clock() time.Time {
 }
 
 func ToMessages(members []cluster.Member) []*pb.Member {
-	out := make([]*pb.Member, len(members))
-	for i, m := range members {
-		out[i] = machine.FromMember(m)
-	}
-	return out
+	return lists.Map(members, machine.FromMember)
 }
 
 func FromMessages(members []*pb.Member) []cluster.Member {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
@@ -63,15 +64,12 @@ func (s *Seeds) Run(ctx context.Context) error {
 
 // SeedAddresses returns the addresses to dial for a seed. A name with several addresses stands for
 // several seeds.
-func SeedAddresses(ctx context.Context, seed string) (addresses []string) {
+func SeedAddresses(ctx context.Context, seed string) []string {
 	ips := Resolve(ctx, seed)
 	if len(ips) <= 1 {
 		return []string{seed}
 	}
-	for _, i := range rand.Perm(len(ips))[:min(len(ips), maxSeedsOfName)] {
-		addresses = append(addresses, ips[i].String())
-	}
-	return addresses
+	return lists.Map(rand.Perm(len(ips))[:min(len(ips), maxSeedsOfName)], func(i int) string { return ips[i].String() })
 }
 
 // Resolve returns the sorted addresses of a HOST:PORT, or none if the name does not resolve. It

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/manifest"
@@ -205,10 +206,7 @@ func (j *checker) fetch(ctx context.Context, missing []manifest.BlobRef, bases m
 // before, and alone if that fails.
 func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Change) (pass []manifest.Change, why string, err error) {
 	view, _ := g.View(g.cfg.Tree)
-	now := make(map[manifest.Path]bool, len(changes))
-	for _, c := range changes {
-		now[c.Path] = true
-	}
+	now := lists.SetOf(changes, func(c manifest.Change) manifest.Path { return c.Path })
 	refused = slices.DeleteFunc(slices.Clone(refused), func(c manifest.Change) bool { return now[c.Path] })
 	if g.cfg.Hooks.Check == "" {
 		if why, err = g.runMainCheck(ctx); why != "" || err != nil {

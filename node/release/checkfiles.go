@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -18,12 +19,8 @@ import (
 func (j *checker) tryFiles(ctx context.Context, from, to *manifest.Manifest) (Outcome, error) {
 	o := Outcome{At: time.Now()}
 	changes := j.newContent(from, to)
-	var missing []manifest.BlobRef
-	for _, c := range changes {
-		if c.New.HasContent() && !j.cfg.Has(c.New.Digest) {
-			missing = append(missing, c.New.Blob())
-		}
-	}
+	unstored := lists.Filter(changes, func(c manifest.Change) bool { return c.New.HasContent() && !j.cfg.Has(c.New.Digest) })
+	missing := lists.Map(unstored, func(c manifest.Change) manifest.BlobRef { return c.New.Blob() })
 	var err error
 	if len(missing) > 0 {
 		err = j.fetch(ctx, missing, manifest.View{Manifest: from}.Replaced(changes))

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/gateway"
@@ -100,10 +101,7 @@ func (d *driver) step() time.Time {
 	d.mu.Lock()
 	gates, ended, asked, main := d.gates, d.ended, d.asked, d.commands
 	d.mu.Unlock()
-	observations := make([]observation, len(gates))
-	for i, g := range gates {
-		observations[i] = g.observe()
-	}
+	observations := lists.Map(gates, (*Gate).observe)
 	var present workers.Generation
 	if main != nil && main.cfg.Hooks.AwaitsWriters() {
 		present = d.workers.Present(main.cfg.Host, main.cfg.Hooks.PIDFile)

@@ -26,9 +26,7 @@ func (r *Report) membership() membership {
 	_, applied, _ := r.Log.Extent()
 	m := membership{index: applied}
 	servers, _ := r.Log.Servers() // Raft answers from memory, and never fails
-	for _, s := range lists.Filter(servers, cluster.Member.Votes) {
-		m.voters = append(m.voters, string(s.ID))
-	}
+	m.voters = lists.Map(lists.Filter(servers, cluster.Member.Votes), func(s cluster.Member) string { return string(s.ID) })
 	slices.Sort(m.voters)
 	return m
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/policy/repair"
@@ -150,11 +151,8 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 const TreePart = "tree "
 
 // Stuck implements web.Source.
-func (r *Report) Stuck() (names []string) {
-	for _, l := range r.Loops.Stuck(time.Now()) {
-		names = append(names, l.String())
-	}
-	return names
+func (r *Report) Stuck() []string {
+	return lists.Map(r.Loops.Stuck(time.Now()), pulse.Stuck.String)
 }
 
 // importHolder returns the name of another member that holds the first import of a tree, or "". The last report

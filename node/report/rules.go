@@ -40,10 +40,7 @@ func (r *Report) rulesOf(tree string) (all []memberRules) {
 }
 
 func common(all []memberRules) cluster.Rules {
-	rules := make([]cluster.Rules, len(all))
-	for i, m := range all {
-		rules[i] = m.rules
-	}
+	rules := lists.Map(all, func(m memberRules) cluster.Rules { return m.rules })
 	return cluster.CommonRules(rules)
 }
 

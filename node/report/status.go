@@ -335,9 +335,7 @@ func (r *Report) raftState() string {
 func (r *Report) formatStatus() status.FormatStatus {
 	s := status.FormatStatus{Active: r.Log.Format(), Newest: logformat.Max}
 	_, waits := leader.NextFormat(s.Active, s.Newest, r.Log.Members())
-	for _, m := range waits {
-		s.Waits = append(s.Waits, m.Name)
-	}
+	s.Waits = lists.Map(waits, func(m cluster.Member) string { return m.Name })
 	slices.Sort(s.Waits)
 	return s
 }

@@ -6,22 +6,19 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/pulse"
 )
 
 // StageEarly lets a tree copy large blobs while they arrive, until ctx ends.
 func (s *Set) StageEarly(ctx context.Context, arrivals <-chan *blob.Arrival) error {
 	pulse.Idle(ctx) // the transfer has a watchdog of its own
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case a := <-arrivals:
-			if err := errors.Join(s.stageEarly(ctx, a), a.Close()); err != nil {
-				s.logger.Debug("a large file is staged after its arrival", "blob", a.Ref.Digest.Short(), "err", err)
-			}
+	for a := range await.Values(ctx, arrivals) {
+		if err := errors.Join(s.stageEarly(ctx, a), a.Close()); err != nil {
+			s.logger.Debug("a large file is staged after its arrival", "blob", a.Ref.Digest.Short(), "err", err)
 		}
 	}
+	return nil
 }
 
 // stageEarly chooses the tree that last got a large file, because a blob names no tree.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // Want sets the trees that this node is to have, and takes all others out of the Set.
@@ -74,11 +75,8 @@ func (s *Set) updateWhole() {
 	}
 }
 
-func (s *Set) names() (names []string) {
-	for _, t := range s.Wanted() {
-		names = append(names, t.Name)
-	}
-	return names
+func (s *Set) names() []string {
+	return lists.Map(s.Wanted(), func(t config.Tree) string { return t.Name })
 }
 
 // openDeadline returns until when commands wait for trees that are not open yet.

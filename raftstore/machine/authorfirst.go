@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
@@ -51,13 +52,9 @@ func (s *state) nextTurn(t *tree) {
 	if r == nil || len(r.Nodes) > 0 || r.State != manifest.RolloutRunning || !s.has(logformat.Retries) {
 		return
 	}
-	var waiting []manifest.Commit
 	history, _ := s.since(r.Base)
-	for _, c := range history {
-		if c.about.Tree == t.info.GetName() {
-			waiting = append(waiting, c.about)
-		}
-	}
+	ofTree := lists.Filter(history, func(c keptCommit) bool { return c.about.Tree == t.info.GetName() })
+	waiting := lists.Map(ofTree, func(c keptCommit) manifest.Commit { return c.about })
 	if turn := fate.Turn(waiting); s.members[turn.Node] != nil {
 		t.setRollout(*r, []string{turn.Node}, turn.UpTo)
 	}

@@ -3,6 +3,7 @@ package machine
 import (
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -71,13 +72,9 @@ func (m *Machine) Since(tree string, after manifest.Revision) ([]manifest.Commit
 }
 
 // commitsOf returns the commits of one tree.
-func commitsOf(tree string, history []keptCommit) (commits []manifest.Commit) {
-	for _, c := range history {
-		if c.about.Tree == tree {
-			commits = append(commits, c.commit())
-		}
-	}
-	return commits
+func commitsOf(tree string, history []keptCommit) []manifest.Commit {
+	ofTree := lists.Filter(history, func(c keptCommit) bool { return c.about.Tree == tree })
+	return lists.Map(ofTree, keptCommit.commit)
 }
 
 // since returns the commits above a revision. Callers share the slice, which is

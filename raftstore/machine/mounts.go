@@ -66,10 +66,7 @@ func (m *Machine) Shares(name string) cluster.Shares {
 		out.Sightings = append(out.Sightings, toSighting(t.places.sightings[node]))
 	}
 	for _, mt := range t.places.mounts {
-		members := make([]cluster.NodeID, len(mt.GetMembers()))
-		for i, id := range mt.GetMembers() {
-			members[i] = cluster.NodeID(id)
-		}
+		members := lists.Map(mt.GetMembers(), func(id string) cluster.NodeID { return cluster.NodeID(id) })
 		out.Mounts = append(out.Mounts, cluster.Mount{ID: mt.GetId(), Members: members, Steward: cluster.NodeID(mt.GetSteward()), Epoch: mt.GetEpoch()})
 	}
 	return out
@@ -91,11 +88,8 @@ func toSeen(in []*pb.SeenNonce) (out []cluster.NodeNonce) {
 
 // FromSighting returns the command for a node's report about the root of a tree.
 func FromSighting(tree string, g cluster.MountReport) *pb.PutSighting {
-	seen := func(in []cluster.NodeNonce) (out []*pb.SeenNonce) {
-		for _, s := range in {
-			out = append(out, &pb.SeenNonce{Node: string(s.Node), Nonce: s.Nonce})
-		}
-		return out
+	seen := func(in []cluster.NodeNonce) []*pb.SeenNonce {
+		return lists.Map(in, func(s cluster.NodeNonce) *pb.SeenNonce { return &pb.SeenNonce{Node: string(s.Node), Nonce: s.Nonce} })
 	}
 	return &pb.PutSighting{
 		Node: string(g.Node), Tree: tree, Nonce: g.Nonce, Sees: seen(g.Sees), Misses: seen(g.Misses),

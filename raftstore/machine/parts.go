@@ -86,11 +86,8 @@ func (s *state) buffer(p *partialChangeset, id manifest.ChangesetID, c *pb.Chang
 	return accepted()
 }
 
-func (s *state) bufferedBytes() (n int) {
-	for _, p := range s.parts {
-		n += p.bytes
-	}
-	return n
+func (s *state) bufferedBytes() int {
+	return lists.Sum(s.parts, func(p *partialChangeset) int { return p.bytes })
 }
 
 // dropParts deletes the partial changesets for which gone reports true. It

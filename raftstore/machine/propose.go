@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/internal/base/inline"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
@@ -244,10 +245,7 @@ func (w *changesetApplier) refusal(now manifest.Node, c manifest.Change) manifes
 // those that were refused alone. Paths that already have their new entry are not
 // refused.
 func abort(nodes *manifest.Manifest, changes []manifest.Change, refused []manifest.Refusal) []manifest.Refusal {
-	own := make(map[manifest.Path]bool, len(refused))
-	for _, r := range refused {
-		own[r.Path] = true
-	}
+	own := lists.SetOf(refused, func(r manifest.Refusal) manifest.Path { return r.Path })
 	for _, c := range changes {
 		now, _ := nodes.Get(c.Path)
 		if !own[c.Path] && !inForce(now, c) {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
@@ -193,12 +194,8 @@ func (s *state) revert(t *tree, c *pb.SteerRollout, now int64) *pb.Outcome {
 		s.retryAll(failed, retries, now)
 		return accepted()
 	}
-	var had []string
-	for _, n := range r.Nodes {
-		if n.UpTo >= backTo {
-			had = append(had, n.Node)
-		}
-	}
+	reached := lists.Filter(r.Nodes, func(n manifest.ReleasedNode) bool { return n.UpTo >= backTo })
+	had := lists.Map(reached, func(n manifest.ReleasedNode) string { return n.Node })
 	r.Newest, r.Proven, r.State, r.Why = s.revision, 0, manifest.RolloutRunning, ""
 	t.setRollout(r, had, r.Newest)
 	return accepted()
@@ -245,12 +242,11 @@ func (f *Frozen) writeRollouts(w snapshotWriter) {
 			Tree: name, Base: uint64(r.Base), Newest: uint64(r.Newest), Rules: proto.FromRolloutRules(r.Rules),
 			State: uint32(r.State), Why: r.Why, Epoch: r.Epoch, BegunNs: r.Begun, Proven: uint64(r.Proven),
 		}
-		for _, n := range r.Nodes {
-			out.Nodes = append(out.Nodes, &pb.ReleasedNode{Node: n.Node, UpTo: uint64(n.UpTo)})
+		encode := func(n manifest.ReleasedNode) *pb.ReleasedNode {
+			return &pb.ReleasedNode{Node: n.Node, UpTo: uint64(n.UpTo)}
 		}
-		for _, n := range r.Staying {
-			out.Staying = append(out.Staying, &pb.ReleasedNode{Node: n.Node, UpTo: uint64(n.UpTo)})
-		}
+		out.Nodes = lists.Map(r.Nodes, encode)
+		out.Staying = lists.Map(r.Staying, encode)
 		w.put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Rollout{Rollout: out}})
 	}
 }

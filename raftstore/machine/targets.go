@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -43,11 +44,9 @@ func (m *Machine) TargetsKnown() bool {
 func (m *Machine) Targets() []cluster.Target {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	out := make([]cluster.Target, 0, len(m.targets.byName))
-	for _, name := range slices.Sorted(maps.Keys(m.targets.byName)) {
-		out = append(out, toTarget(m.targets.byName[name]))
-	}
-	return out
+	return lists.Map(slices.Sorted(maps.Keys(m.targets.byName)), func(name string) cluster.Target {
+		return toTarget(m.targets.byName[name])
+	})
 }
 
 func toTarget(t *pb.SnapshotTarget) cluster.Target {

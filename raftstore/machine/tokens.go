@@ -164,10 +164,9 @@ func (t *token) spent(now int64) *pb.Outcome {
 }
 
 func (s *state) pruneTokens(now int64) {
-	for id, t := range s.tokens {
+	maps.DeleteFunc(s.tokens, func(_ string, t *token) bool {
 		// The sum cannot overflow, because the times come from outside.
-		if e := t.put.GetExpiresNs(); e < now && uint64(now)-uint64(e) > uint64(tokenGrace) {
-			delete(s.tokens, id)
-		}
-	}
+		e := t.put.GetExpiresNs()
+		return e < now && uint64(now)-uint64(e) > uint64(tokenGrace)
+	})
 }

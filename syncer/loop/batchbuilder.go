@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/internal/policy/tempname"
 	"github.com/gatesync/gatesync/manifest"
@@ -13,10 +14,7 @@ func logBytes(c manifest.Change) int { return changeOverhead + len(c.Path) + len
 
 // IsLarge reports whether some changes may need several log entries.
 func (c Config) IsLarge(changes []manifest.Change) bool {
-	size := 0
-	for _, change := range changes {
-		size += logBytes(change)
-	}
+	size := lists.Sum(changes, logBytes)
 	return size > c.BatchBytes+c.BatchBytes/4 // an ordinary batch exceeds its bound by one change
 }
 

@@ -3,6 +3,7 @@ package loop
 import (
 	"maps"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -95,15 +96,8 @@ func (q *stepQueue) stepAt(p manifest.Path) Step {
 }
 
 func (q *stepQueue) sort(order manifest.Order) []manifest.Path {
-	steps := make([]Step, 0, len(q.small))
-	for _, p := range q.small.sorted() {
-		steps = append(steps, q.works.get(p).step.full(p))
-	}
-	paths := make([]manifest.Path, len(steps))
-	for i, p := range arrange(steps, order) {
-		paths[i] = steps[p.step].Path
-	}
-	return paths
+	steps := lists.Map(q.small.sorted(), func(p manifest.Path) Step { return q.works.get(p).step.full(p) })
+	return lists.Map(arrange(steps, order), func(p stepRank) manifest.Path { return steps[p.step].Path })
 }
 
 // isBig reports whether w's step takes so long that other steps must not wait for

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -85,10 +86,7 @@ func (c *Copy) HandConflictsTo(t *Tree) ([]Conflict, error) {
 	if err := t.records.db.Update(Job{conflicts: list}.write); err != nil {
 		return nil, err
 	}
-	var drop Job
-	for _, conflict := range list {
-		drop.droppedConflicts = append(drop.droppedConflicts, conflict.ID)
-	}
+	drop := Job{droppedConflicts: lists.Map(list, func(conflict Conflict) string { return conflict.ID })}
 	return list, c.tree.records.db.Update(drop.write)
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/reserve"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -115,10 +116,8 @@ func (e *earlyFiles) take(ctx context.Context, ref manifest.BlobRef) *vfs.Unname
 	if f == nil {
 		return nil
 	}
-	select {
-	case <-ctx.Done():
+	if !await.Next(ctx, f.done, nil) {
 		return nil
-	case <-f.done:
 	}
 	if !e.remove(ref, f) {
 		return nil

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/sealed"
@@ -164,10 +165,7 @@ func (p *persister) commit(ctx context.Context, jobs []Job) error {
 			return nil
 		}
 		if errors.Is(err, sealed.ErrDamaged) {
-			select {
-			case p.damaged <- err:
-			default:
-			}
+			await.Offer(p.damaged, err)
 			return err
 		}
 		if said != err.Error() {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -138,9 +139,5 @@ func (t *Tree) recoverOne(ctx context.Context, root vfs.FS, name string, p planE
 func (q *quarantine) names() map[string]bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	out := map[string]bool{}
-	for _, d := range q.items {
-		out[d.name] = true
-	}
-	return out
+	return lists.SetOf(q.items, func(d displacedFile) string { return d.name })
 }

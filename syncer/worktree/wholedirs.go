@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
@@ -74,10 +75,7 @@ func (a *applier) placeWhole(j *stepJob, d *wholeDir) {
 		a.keepOld = true
 		return
 	}
-	steps := make([]loop.Step, len(d.members))
-	for i, m := range d.members {
-		steps[i] = *m.step
-	}
+	steps := lists.Map(d.members, func(m member) loop.Step { return *m.step })
 	d.ended = a.t.Apply(a.ctx, steps, a.reached)
 	j.end(loop.StepDone, nil)
 	a.keepOld = a.keepOld || slices.ContainsFunc(d.ended, func(r loop.StepResult) bool {

@@ -3,6 +3,7 @@ package await
 import (
 	"context"
 	"fmt"
+	"iter"
 	"sync"
 	"time"
 
@@ -80,6 +81,40 @@ func Next(ctx context.Context, wake <-chan struct{}, timer <-chan time.Time) boo
 	case <-timer:
 	}
 	return true
+}
+
+// Send sends a value, and reports whether the channel took it before the end of ctx.
+func Send[T any](ctx context.Context, ch chan<- T, value T) bool {
+	select {
+	case ch <- value:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Offer sends a value if the channel can take it at once, and otherwise drops it.
+func Offer[T any](ch chan<- T, value T) {
+	select {
+	case ch <- value:
+	default:
+	}
+}
+
+// Values yields the values of a channel until it is closed or ctx ends.
+func Values[T any](ctx context.Context, ch <-chan T) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for {
+			select {
+			case value, open := <-ch:
+				if !open || !yield(value) {
+					return
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
 }
 
 // IsClosed reports whether a channel that carries no values is closed.

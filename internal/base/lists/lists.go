@@ -35,6 +35,26 @@ func Filter[T any](items []T, matches func(T) bool) (kept []T) {
 	return kept
 }
 
+// Sum adds up the amounts of the items.
+func Sum[T any, N ~int | ~int64 | ~uint64](items []T, amount func(T) N) (sum N) {
+	for _, item := range items {
+		sum += amount(item)
+	}
+	return sum
+}
+
+// Set returns a new set of the items.
+func Set[T comparable](items []T) map[T]bool { return SetOf(items, func(item T) T { return item }) }
+
+// SetOf returns a new set of the items' keys.
+func SetOf[T any, K comparable](items []T, key func(T) K) map[K]bool {
+	set := make(map[K]bool, len(items))
+	for _, item := range items {
+		set[key(item)] = true
+	}
+	return set
+}
+
 // Latest returns the latest of one or more times.
 func Latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 

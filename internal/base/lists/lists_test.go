@@ -1,6 +1,7 @@
 package lists
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -23,5 +24,15 @@ func TestLatestAndEarliest(t *testing.T) {
 	times := []time.Time{time.Unix(2, 0), time.Unix(3, 0), time.Unix(1, 0)}
 	if first, last := Earliest(times...), Latest(times...); first.Unix() != 1 || last.Unix() != 3 {
 		t.Errorf("the times reach from %v to %v", first, last)
+	}
+}
+
+func TestSumAndSet(t *testing.T) {
+	items, length := []string{"abc", "d", "abc"}, func(s string) int { return len(s) }
+	if got := Sum(items, length); got != 7 {
+		t.Errorf("Sum returns %d", got)
+	}
+	if got := Set(items); !maps.Equal(got, map[string]bool{"abc": true, "d": true}) || Set(items[:0]) == nil {
+		t.Errorf("Set returns %v, and %#v without items", got, Set(items[:0]))
 	}
 }

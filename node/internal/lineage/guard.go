@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
@@ -165,9 +166,7 @@ func (g *Guard) facts() facts {
 	self := g.summarize()
 	f := facts{self: &self}
 	g.update(func() { f.surveyed = g.surveyed })
-	for _, c := range g.recent() {
-		f.meetings = append(f.meetings, &c.meeting)
-	}
+	f.meetings = lists.Map(g.recent(), func(c contact) *meeting { return &c.meeting })
 	return f
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -30,10 +31,7 @@ const (
 )
 
 func (s *summary) membersTag() cluster.Incarnation {
-	var ids []string
-	for _, id := range slices.Sorted(slices.Values(s.Servers)) {
-		ids = append(ids, string(id))
-	}
+	ids := lists.Map(slices.Sorted(slices.Values(s.Servers)), func(id cluster.NodeID) string { return string(id) })
 	return cluster.Incarnation(sha256.Sum256([]byte(strings.Join(ids, ",")))[0]) << membersShift
 }
 

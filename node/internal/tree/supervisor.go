@@ -186,12 +186,10 @@ func needsTuning(a, b config.Tree) bool {
 // of operation k. Once the tree is being closed, the end of that turn does not stop it.
 func (s *supervisor) Reopen(turn context.Context, k operation.Kind, between func() error) error {
 	r := reopening{turn: turn, kind: k, between: between, done: make(chan error, 1)}
-	select {
-	case <-turn.Done():
+	if !await.Send(turn, s.reopenings, r) {
 		return turn.Err()
-	case s.reopenings <- r:
-		return <-r.done
 	}
+	return <-r.done
 }
 
 // run owns the tree until ctx ends, the tree is retired, or it fails for good.
