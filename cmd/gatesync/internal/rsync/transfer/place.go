@@ -163,6 +163,11 @@ func (r *receiver) openDir(it *item) {
 
 func (s *stager) place(it *item) error {
 	s.touch(it.Path)
+	if it.IsFile() && it.old == nil && s.root.move(it.staged, it.Path, renameNew) == nil {
+		delete(s.files, it)
+		s.rememberPlaced(it)
+		return nil
+	}
 	if !it.IsDir() && !it.IsFile() {
 		if err := s.stageNode(it); err != nil {
 			return err
@@ -188,9 +193,13 @@ func (s *stager) place(it *item) error {
 	} else if errors.Is(err, unix.EBUSY) && it.IsFile() && now != nil {
 		err = s.overwrite(it, now)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		s.rememberPlaced(it)
 	}
+	return err
+}
+
+func (s *stager) rememberPlaced(it *item) {
 	b := brought{Sum: it.sum}
 	if now, _ := s.root.look(it.Path); now != nil && s.Times && it.stamp != nil { // another write would have changed the time
 		if it.stamp.CTime = now.stamp.CTime; *it.stamp == now.stamp {
@@ -198,7 +207,6 @@ func (s *stager) place(it *item) error {
 		}
 	}
 	s.remember(it.Path, b)
-	return nil
 }
 
 // stageNode makes a link, a FIFO or a socket beside its place.

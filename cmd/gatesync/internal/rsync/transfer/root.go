@@ -115,14 +115,21 @@ func (r *root) names(path string) (names []string, err error) {
 	return names, err
 }
 
-func (r *root) rename(from, to string) error {
+func (r *root) rename(from, to string) error { return r.move(from, to, unix.Renameat) }
+
+// renameNew fails if the name is taken, or if the file system cannot tell that.
+func renameNew(from int, name string, to int, as string) error {
+	return unix.Renameat2(from, name, to, as, unix.RENAME_NOREPLACE)
+}
+
+func (r *root) move(from, to string, rename func(int, string, int, string) error) error {
 	return r.at(to, func(dir int, name string) error {
 		above, staged := split(from)
 		source, err := r.dir(above)
 		if err != nil {
 			return err
 		}
-		return unix.Renameat(source, staged, dir, name)
+		return rename(source, staged, dir, name)
 	})
 }
 
