@@ -3,7 +3,7 @@
 
 SHELL       := /bin/bash -o pipefail
 MODULE      := github.com/gatesync/gatesync
-VERSION     ?= $(shell git describe --tags --always --dirty 2>/dev/null || cat VERSION)
+VERSION     ?= $(shell cat VERSION)
 LDFLAGS     := -s -w -X main.version=$(VERSION)
 # Everything is built as the released program is, without a C compiler. So it is compiled once.
 export CGO_ENABLED := 0

@@ -78,7 +78,7 @@ spec:
           volumeMounts:
             - {name: node, mountPath: /tree, subPath: conf}
         - name: gatesync
-          image: gatesync:0.1.0-dev
+          image: gatesync:1.0.0
           restartPolicy: Always # a sidecar starts before nginx, and stops after it
           env:
             - name: POD

@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 45
     env:
       ARCHS: amd64 arm64
-      VERSION: ${{ github.ref_name }}
+      TAG: ${{ github.ref_name }}
     defaults:
       run:
         shell: bash
@@ -32,8 +32,8 @@ jobs:
 
       - name: Compare the tag with the file VERSION
         run: |
-          if [ "$VERSION" != "v$(cat VERSION)" ]; then
-            echo "::error::The tag is $VERSION, but the file VERSION says $(cat VERSION)."
+          if [ "$TAG" != "v$(cat VERSION)" ]; then
+            echo "::error::The tag is $TAG, but the file VERSION says $(cat VERSION)."
             exit 1
           fi
 
@@ -56,9 +56,9 @@ jobs:
       - name: Install the package and run the image
         run: |
           sudo apt-get install -y ./bin/packages/gatesync_*_amd64.deb
-          gatesync version | grep -F "$VERSION"
+          gatesync version | grep -F "gatesync $(cat VERSION) "
           docker load --input bin/packages/gatesync-image-amd64.tar.gz
-          docker run --rm "gatesync:$(cat VERSION)" version | grep -F "$VERSION"
+          docker run --rm "gatesync:$(cat VERSION)" version | grep -F "gatesync $(cat VERSION) "
 
       - name: Write the checksums
         working-directory: bin/packages
@@ -73,6 +73,6 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          gh release create "$VERSION" bin/packages/* --verify-tag --title "gatesync $VERSION" \
-            --prerelease="$([[ $VERSION == *-* ]] && echo true || echo false)" \
-            --notes "See [the changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$VERSION/CHANGELOG.md)."
+          gh release create "$TAG" bin/packages/* --verify-tag --title "gatesync $TAG" \
+            --prerelease="$([[ $TAG == *-* ]] && echo true || echo false)" \
+            --notes "See [the changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$TAG/CHANGELOG.md)."

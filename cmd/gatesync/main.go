@@ -15,7 +15,7 @@ import (
 	"github.com/gatesync/gatesync/internal/hook/sandbox"
 )
 
-// version is set by the build: -ldflags "-X main.version=v1.2.3".
+// version replaces the number of the release, if the build sets it: -ldflags "-X main.version=1.2.3".
 var version string
 
 func main() {

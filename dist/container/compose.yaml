@@ -12,7 +12,7 @@
 name: gatesync # delete this line for docker-compose 1, which does not know it
 
 x-gatesync: &gatesync
-  image: gatesync:0.1.0-dev
+  image: gatesync:1.0.0
   restart: unless-stopped
   environment:
     # The same for all: one node of the list creates the cluster, and the others join it.

@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 // buildPackage makes the Debian package of a program in dir, and returns its path.
 func buildPackage(program, dir string) (string, error) {
 	cmd := exec.Command(filepath.Join(repository, "dist/packages/build"))
-	cmd.Env = append(os.Environ(), "PROGRAM="+program, "OUT="+dir, "FORMATS=deb", "VERSION=test")
+	cmd.Env = append(os.Environ(), "PROGRAM="+program, "OUT="+dir, "FORMATS=deb")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("building the package: %w\n%s", err, out)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -40,7 +39,7 @@ type app struct {
 
 // Run runs one command line and returns its exit code.
 func (p Program) Run(ctx context.Context, args []string) int {
-	p.Version = cmp.Or(p.Version, buildVersion())
+	p.Version = cmp.Or(p.Version, releaseNumber)
 	p.Stdout, p.Stderr = escapingWriter{p.Stdout}, escapingWriter{p.Stderr}
 	a := &app{Program: p, host: platform.From(ctx), dataDir: defaultDataDir}
 	if dir := a.env("DATA_DIR", ""); dir != "" {
@@ -106,14 +105,6 @@ func (a *app) env(name, otherwise string) string {
 func (a *app) jsonFlag(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&a.json, "json", false, "print JSON")
 	return cmd
-}
-
-// buildVersion returns the version of a program that `go install` has built.
-func buildVersion() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
-	}
-	return "devel"
 }
 
 // variable returns a variable of the environment, or "".

@@ -7,6 +7,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// releaseNumber is the content of the file VERSION. It is a constant, so that a build needs neither git nor flags.
+const releaseNumber = "1.0.0"
+
 func (a *app) versionCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "version", Short: "Print the version",
