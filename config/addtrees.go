@@ -1,6 +1,8 @@
 package config
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
@@ -21,6 +23,20 @@ func AddTrees(dataDir string, trees []Tree) error {
 		}
 		return text, nil
 	})
+}
+
+// withTrees adds the trees of c that a file lacks, and gives the others the rules that c has.
+func (c Config) withTrees(file []byte) ([]byte, error) {
+	have, _, err := Check(file, fileName, c.DataDir, Source{})
+	for i := 0; i < len(c.Trees) && err == nil; i++ {
+		if t := c.Trees[i]; i >= len(have.Trees) {
+			file, err = withTree(file, t)
+		} else if cmp.Or(t.Preset, "plain") != cmp.Or(have.Trees[i].Preset, "plain") || !slices.Equal(t.Ignore, have.Trees[i].Ignore) {
+			patterns, _ := json.Marshal(append([]string{}, t.Ignore...)) // strings can always be encoded
+			file, err = withValues(file, [][2]string{{"trees." + t.Name + ".preset", t.Preset}, {"trees." + t.Name + ".ignore", string(patterns)}})
+		}
+	}
+	return file, err
 }
 
 // withTree puts a tree before the first one, because the end of a list is hard to find among comments.

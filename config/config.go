@@ -22,6 +22,8 @@ type Config struct {
 	OmitSSHTargets bool `yaml:"-"`
 	// OmitGatewayRole makes Text write gateway_role as a comment. See GatewayRoleFormat.
 	OmitGatewayRole bool `yaml:"-"`
+	// Prepared is true if a new node has read these settings from its file. Write then adds only missing trees and rules.
+	Prepared bool `yaml:"-"`
 
 	Name      string `yaml:"name"`
 	Listen    string `yaml:"listen"`

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"bytes"
+
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 )
@@ -13,7 +15,7 @@ func editFile(path string, edit func([]byte) ([]byte, error)) error {
 		return err
 	}
 	text, err := edit(old)
-	if err != nil {
+	if err != nil || bytes.Equal(text, old) {
 		return err
 	}
 	return atomicfile.Rewrite(path, text)

@@ -25,14 +25,16 @@ func Set(dataDir, key, value string) error {
 
 // SetAll is Set for several pairs of key and value. It writes all of them or none.
 func SetAll(dataDir string, pairs [][2]string) error {
-	return editSettings(dataDir, func(text []byte) (_ []byte, err error) {
-		for _, pair := range pairs {
-			if text, err = withValue(text, pair[0], pair[1]); err != nil {
-				return nil, err
-			}
+	return editSettings(dataDir, func(text []byte) ([]byte, error) { return withValues(text, pairs) })
+}
+
+func withValues(text []byte, pairs [][2]string) (_ []byte, err error) {
+	for _, pair := range pairs {
+		if text, err = withValue(text, pair[0], pair[1]); err != nil {
+			return nil, err
 		}
-		return text, nil
-	})
+	}
+	return text, nil
 }
 
 // Unset removes a key from the settings file, in the way of Set. A key that is not there is no error.

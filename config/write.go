@@ -181,6 +181,9 @@ func quote(s string) string {
 // Write creates the settings file of a new node. It never overwrites an existing
 // file, which an operator may have prepared.
 func (c Config) Write() error {
+	if c.Prepared {
+		return editSettings(c.DataDir, c.withTrees)
+	}
 	text, err := c.Text()
 	if err != nil {
 		return fmt.Errorf("render the settings: %w", err)

@@ -49,14 +49,14 @@ func (s *SSHTargets) Settled(targets func() []cluster.Target) bool {
 
 // SettledAt makes sure that this node has a list, and returns true. An upgraded node starts
 // with the targets that the cluster has at that moment. The list moves into the settings
-// once the format of the log allows that.
+// once the format of the log allows that, unless it is empty, because a template may own the file.
 func (s *SSHTargets) SettledAt(format uint32, targets func() []cluster.Target) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.listed == nil {
 		s.listed = s.load(targets)
 	}
-	if s.ownFile && !s.tried && format >= config.SSHTargetsFormat {
+	if s.ownFile && !s.tried && len(s.listed) > 0 && format >= config.SSHTargetsFormat {
 		s.tried = true
 		if err := s.moveToSettings(); err != nil {
 			s.logger.Warn("the ssh targets of this node are not in its settings yet", "err", err)
@@ -103,9 +103,7 @@ func (s *SSHTargets) moveToSettings() error {
 		if err := config.AddSSHTargets(string(s.dir), s.listed); err != nil {
 			return err
 		}
-		if len(s.listed) > 0 {
-			s.logger.Info("the ssh targets of this node were added to the settings (ssh_targets)", "targets", s.listed)
-		}
+		s.logger.Info("the ssh targets of this node were added to the settings (ssh_targets)", "targets", s.listed)
 	}
 	s.ownFile = false
 	return atomicfile.Remove(s.dir.SSHTargetsPath())

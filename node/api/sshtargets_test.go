@@ -57,13 +57,16 @@ func TestSSHTargetsAfterAnUpgrade(t *testing.T) {
 	if err := s.add("ssh://gw7/z"); err != nil || !s.Allows("ssh://gw7/z") || !open().Allows("ssh://gw7/z") {
 		t.Errorf("a target that was added here: %v", err)
 	}
-	// If the cluster has none, the settings get an empty list. So later targets are not taken for
+	// If the cluster has none, the settings stay as they are. Yet later targets are not taken for
 	// old ones.
 	if err := os.WriteFile(config.Path(dir), []byte("name: gw1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	open().Settled(func() []cluster.Target { return nil })
-	if b, err := os.ReadFile(config.Path(dir)); err != nil || !strings.Contains(string(b), "ssh_targets: []") {
+	if s := open(); s.Settled(targets) && s.Allows("ssh://gw8/x") {
+		t.Error("a later target is allowed after a restart")
+	}
+	if b, err := os.ReadFile(config.Path(dir)); err != nil || string(b) != "name: gw1\n" {
 		t.Errorf("%v:\n%s", err, b)
 	}
 }

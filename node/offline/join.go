@@ -164,7 +164,7 @@ func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made,
 			}
 		}
 		cfg.OmitGatewayRole = mayGoBack(res, j.Node, config.GatewayRoleFormat)
-		if cfg.OmitSSHTargets = mayGoBack(res, j.Node, config.SSHTargetsFormat); cfg.OmitSSHTargets {
+		if cfg.OmitSSHTargets = mayGoBack(res, j.Node, config.SSHTargetsFormat); cfg.OmitSSHTargets || cfg.Prepared {
 			if err := d.WriteSSHTargets(nil); err != nil {
 				return made, err
 			}

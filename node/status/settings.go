@@ -11,6 +11,8 @@ type Settings struct {
 	Restart []string `json:"restart"`
 	// Applied has the keys that this reload has changed.
 	Applied []string `json:"applied,omitempty"`
+	// Changed says whether an edit has changed a setting. It is nil without an edit.
+	Changed *bool `json:"changed,omitempty"`
 	// Refused says why a reload would change nothing now.
 	Refused string `json:"refused,omitempty"`
 	// ClusterTrees has all trees of the cluster, also those that this node does not have.

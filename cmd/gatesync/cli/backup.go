@@ -18,8 +18,11 @@ import (
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 func (a *app) backupCmd() *cobra.Command {
@@ -45,11 +48,11 @@ The backup does not contain uncommitted edits, held changes or saved copies.`,
 	cmd.Flags().BoolVar(&force, "force", false, "replace FILE if it exists")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, file := cmd.Context(), args[0]
-		var sum backup.Summary
+		var sum backupFacts
 		var err error
 		switch {
 		case check && file == "-":
-			_, sum, err = backup.Read(a.Stdin, nil)
+			sum, err = readBackup(a.Stdin)
 		case check:
 			sum, err = checkBackup(file)
 		case file == "-":
@@ -66,6 +69,7 @@ The backup does not contain uncommitted edits, held changes or saved copies.`,
 		}
 		fmt.Fprintf(a.textOut(), "%s %s: cluster %s at revision %d, %s (%s), by %s at %s\n",
 			word, file, sum.Cluster, sum.Revision, text.Plural(sum.Blobs, "blob"), text.Size(sum.Bytes), sum.Node, stamp(sum.TimeNS))
+		fmt.Fprintf(a.textOut(), "trees: %s\n", strings.Join(sum.Trees, ", "))
 		if sum.Lacking > 0 {
 			fmt.Fprintf(a.textOut(), "%s of the history are missing from the backup, because that node did not have them\n",
 				text.Plural(sum.Lacking, "blob"))
@@ -108,7 +112,7 @@ func (a *app) writeBackup(ctx context.Context, out io.Writer) error {
 }
 
 // backupTo writes a temporary file, reads it back and renames it.
-func (a *app) backupTo(ctx context.Context, file string, force bool) (sum backup.Summary, err error) {
+func (a *app) backupTo(ctx context.Context, file string, force bool) (sum backupFacts, err error) {
 	if cfg, err := a.configInForce(ctx); err == nil { // in a tree it would be replicated; other errors appear later
 		if err := checkDestination(cfg, file); err != nil {
 			return sum, err
@@ -154,17 +158,31 @@ func mayWrite(file string, force bool) error {
 	return nil
 }
 
-func checkBackup(file string) (sum backup.Summary, err error) {
+func checkBackup(file string) (sum backupFacts, err error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return sum, err
 	}
 	defer f.Close()
-	_, sum, err = backup.Read(f, nil)
+	sum, err = readBackup(f)
 	if err != nil {
 		err = fmt.Errorf("%s: %w", file, err)
 	}
 	return sum, err
+}
+
+// backupFacts describe a backup that was read.
+type backupFacts struct {
+	backup.Summary
+	Trees []string `json:"trees"`
+}
+
+func readBackup(in io.Reader) (backupFacts, error) {
+	state, sum, err := backup.Read(in, nil)
+	if err != nil {
+		return backupFacts{}, err
+	}
+	return backupFacts{sum, listOf(state.Machine.Trees(), func(t machine.TreeInfo) string { return t.Name })}, nil
 }
 
 func (a *app) restoreClusterCmd() *cobra.Command {
@@ -204,7 +222,9 @@ decision (see ` + "`gatesync held`" + `).`,
 			in = file
 		}
 		made, sum, err := offline.RestoreCluster(cfg, in)
-		if errors.Is(err, backup.ErrDamaged) {
+		if err == nil {
+			err = a.finishNode(&f, made)
+		} else if errors.Is(err, backup.ErrDamaged) {
 			err = fmt.Errorf("%s: %w", args[0], err)
 		}
 		if err != nil {
@@ -215,14 +235,12 @@ decision (see ` + "`gatesync held`" + `).`,
 		a.printAddress(made)
 		a.printRestoredRules(cfg.Trees, made.Rules)
 		fmt.Fprintf(a.textOut(), `
-a backup has no hooks: to check and load changes, start the daemon with `+"`gatesync up --gateway KIND`"+`
-
 next:
   %s     # start the daemon; it fills the trees
   gatesync token%s     # create a token for the next node
 on a machine that still has a data directory of the old cluster:
   gatesync join ADDRESS --token TOKEN --again
-`, config.StartCommand(a.dataDir), a.dataDirFlag())
+`, a.commandAfterRestore(cmd.Context()), a.dataDirFlag())
 		fmt.Fprintln(a.textErr(), "\nmake sure that all nodes of the old cluster are stopped, or they keep running as a separate cluster")
 		return a.printFacts(struct {
 			offline.Made
@@ -243,4 +261,19 @@ func (a *app) printRestoredRules(trees []config.Tree, restored []offline.TreeRul
 		fmt.Fprintf(a.textOut(), "tree %s has preset %s\n",
 			t.Name, strings.Join(append([]string{restored[i].Preset}, restored[i].Ignore...), ", ignore "))
 	}
+}
+
+// commandAfterRestore starts the daemon with the gateways that the presets name, because a backup has no hooks.
+func (a *app) commandAfterRestore(ctx context.Context) string {
+	line := strings.Replace(config.StartCommand(a.dataDir), "gatesync run", "gatesync up", 1)
+	cfg, _ := a.load(nil) // they have just been written
+	for _, t := range datadir.WithClusterRules(cfg).Trees {
+		gateway, _, err := setup.Machine{Environ: a.Environ, Proc: a.host.Proc()}.GatewayOf(ctx, t)
+		if flag := " --gateway " + text.Quote(gateway); err == nil && !strings.Contains(line, flag) {
+			line += flag
+		} else if err != nil && setup.IsKind(t.Preset) {
+			a.warnOfNoHooks(t.Name, t.Preset, err)
+		}
+	}
+	return line
 }

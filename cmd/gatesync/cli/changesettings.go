@@ -26,6 +26,7 @@ func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.S
 	text, _ := smallfile.Read(config.Path(a.dataDir), smallfile.Settings) // edit reports a file that cannot be read
 	before, beforeKeys, invalid := config.Explain(a.dataDir, config.Source{})
 	if err := edit(); err != nil {
+		_ = config.Restore(a.dataDir, text) // of an edit in several steps
 		return s, false, err
 	}
 	after, afterKeys, err := config.Explain(a.dataDir, config.Source{})
@@ -36,6 +37,7 @@ func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.S
 		before, beforeKeys = after, afterKeys
 	}
 	changed, placed := config.Changed(beforeKeys, afterKeys), otherDirectories(after, before)
+	defer func() { s.Changed = new(invalid != nil || len(changed)+len(s.Applied) > 0) }()
 	left := otherDirectories(before, after)
 	if err = a.checkChange(ctx, after, changed, placed); err == nil && local.Absent(ctx, a.dataDir) {
 		err = a.refuseDeployments(left)

@@ -113,6 +113,9 @@ func (a *app) changeKeys(ctx context.Context, keys []string, edit func() error) 
 	for _, key := range keys {
 		a.printSetResult(key, s, running)
 	}
+	if !*s.Changed {
+		fmt.Fprintln(a.textOut(), "nothing was changed")
+	}
 	return a.printFacts(s)
 }
 

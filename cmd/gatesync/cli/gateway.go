@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -29,7 +27,6 @@ type gatewayFlags struct {
 
 	requests []setup.Request // set by readGateways
 	plans    []setup.Plan    // set by findGateways or equip
-	added    bool            // addGateways has changed the settings
 }
 
 func (f *gatewayFlags) addGateway(cmd *cobra.Command, a *app) {
@@ -38,7 +35,7 @@ func (f *gatewayFlags) addGateway(cmd *cobra.Command, a *app) {
 	fl.StringArrayVar(&f.gateways, "gateway", nil,
 		"KIND[=DIR]: find the trees and hooks of an installed wso2, nginx, haproxy or tomcat (repeatable)")
 	fl.StringVar(&f.health, "health", "", "URL or command that replaces the health hook that --gateway finds")
-	fl.BoolVar(&f.dryRun, "dry-run", false, "only print what --gateway finds, and what a join would do to the files")
+	fl.BoolVar(&f.dryRun, "dry-run", false, "only print what would change, and what a join would do to the files")
 }
 
 // readGateways reads --gateway, or its variable.
@@ -86,10 +83,6 @@ func (f *gatewayFlags) findGateways(cmd *cobra.Command, a *app, typed []config.T
 
 // dryRun prints what --gateway finds.
 func (a *app) dryRun(cmd *cobra.Command, f *nodeFlags) error {
-	if len(f.requests) == 0 {
-		return usage(cmd, errors.New("--dry-run shows what --gateway finds, or what the join of a new node does: "+
-			"add a gateway, like --gateway nginx"))
-	}
 	if _, err := f.config(cmd, a); err != nil {
 		return err
 	}
@@ -116,79 +109,8 @@ func (a *app) printPlans(plans []setup.Plan, role string) {
 	}
 }
 
-// addGateways gives an existing node the gateways of which it has no tree, and gives hooks to trees without any.
-// It returns lines about what the node still lacks. A daemon in the foreground must start even so, and
-// only --service fails if the node is left without a gateway that was asked for.
-func (a *app) addGateways(cmd *cobra.Command, f *gatewayFlags, typed []config.Tree) (lines []string, err error) {
-	cfg, err := a.load(nil)
-	if err != nil || len(f.requests) == 0 {
-		return nil, nil // the start of the daemon reports bad settings
-	}
-	if _, err := f.findGateways(cmd, a, typed); err != nil {
-		if (f.service || a.daemonAnswers(cmd.Context())) && !slices.ContainsFunc(cfg.Trees, setup.HasHooks) {
-			return nil, err
-		}
-		return []string{err.Error()}, nil
-	}
-	for i, p := range f.plans {
-		p = p.WithOptional(cfg.Trees)
-		if paths := p.Repoint(cfg.Trees); len(paths) > 0 && f.requests[i].Dir != "" {
-			if cfg, err = a.repoint(cmd.Context(), paths); err != nil {
-				return nil, err
-			}
-			f.added = true
-		}
-		added, err := a.addGateway(p, &cfg)
-		if err != nil {
-			if err = fmt.Errorf("--gateway %s cannot be added: %w", p.Kind, err); f.service {
-				return nil, err
-			}
-			lines = append(lines, err.Error())
-		}
-		f.added = f.added || added
-		lines = append(lines, setup.Missing(p, datadir.WithClusterRules(cfg).Trees)...)
-	}
-	if f.health != "" && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Hooks.Health == f.health }) {
-		lines = append(lines, fmt.Sprintf("--health is %q, and no tree has that as `hooks.health`", f.health))
-	}
-	return lines, nil
-}
-
-// repoint gives trees their paths in another directory of their product, and returns the new settings.
-func (a *app) repoint(ctx context.Context, paths [][2]string) (config.Config, error) {
-	if _, _, err := a.changeSettings(ctx, func() error { return config.SetAll(a.dataDir, paths) }); err != nil {
-		return config.Config{}, err
-	}
-	for _, p := range paths {
-		fmt.Fprintf(a.Stdout, "%s is now %s\n", p[0], text.Path(p[1]))
-	}
-	fmt.Fprintln(a.Stdout, "the new directory gets the cluster's files, and the former one stays as it is")
-	return a.load(nil)
-}
-
-// addGateway adds the trees or the hooks of a plan to the settings file and to cfg, and reports whether it has.
-func (a *app) addGateway(p setup.Plan, cfg *config.Config) (added bool, err error) {
-	switch hooks := p.HooksFor(cfg.Trees); {
-	case p.IsNew(cfg.Trees):
-		err = config.AddTrees(a.dataDir, p.Trees)
-	case len(hooks) > 0:
-		err = config.SetAll(a.dataDir, hooks)
-	default:
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	if *cfg, err = a.load(nil); err != nil {
-		return true, err
-	}
-	a.printPlans([]setup.Plan{p}, cfg.GatewayRole)
-	a.warnOfLinks(cfg.Trees)
-	return true, nil
-}
-
-// ownCreated gives the directories that were created for gateways to the owner of their trees.
-func (f *gatewayFlags) ownCreated(made offline.Made) error {
+// finishNode saves the flags of a new node, and gives the directories that were created for gateways to the owner of their trees.
+func (a *app) finishNode(f *nodeFlags, made offline.Made) error {
 	for _, p := range f.plans {
 		for _, t := range slices.Concat(p.Trees, p.Optional) {
 			if t.Owner == "" || !slices.Contains(made.Created, t.Path) {
@@ -203,7 +125,7 @@ func (f *gatewayFlags) ownCreated(made offline.Made) error {
 			}
 		}
 	}
-	return nil
+	return f.asked.Save(datadir.Dir(a.dataDir))
 }
 
 func idOrUnchanged(id *uint32) int {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/command/setup"
 )
 
 func TestGatewayWritesOrdinarySettings(t *testing.T) {
@@ -39,15 +38,5 @@ func TestGatewayWritesOrdinarySettings(t *testing.T) {
 	if got := cfg.Trees[0]; got.Name != "apis" || got.Preset != "wso2" || !slices.Contains(got.Ignore, "*.tmp") ||
 		got.Hooks.Health != health {
 		t.Errorf("the first tree is %+v", got)
-	}
-	p := setup.Plan{Kind: "wso2", Trees: slices.Clone(cfg.Trees)}
-	p.Trees[0].Hooks.Health = "another"
-	if lines := setup.Missing(p, cfg.Trees); len(lines) > 0 {
-		t.Errorf("a node with hooks lacks %q", lines)
-	}
-	cfg.Trees[0].Hooks = config.Hooks{}
-	if lines := strings.Join(setup.Missing(p, cfg.Trees[:1]), "\n"); !strings.Contains(lines, "health: another") ||
-		!strings.Contains(lines, "- name: tenants") {
-		t.Errorf("a node without hooks lacks\n%s", lines)
 	}
 }

@@ -41,7 +41,7 @@ a machine. Use init only if something else starts the daemon.`,
 		}
 		made, err := offline.InitWithSecret(cmd.Context(), withNewestRules(cfg), secret)
 		if err == nil {
-			err = f.ownCreated(made)
+			err = a.finishNode(&f, made)
 		}
 		if err != nil {
 			return err

@@ -17,6 +17,7 @@ type joinFlags struct {
 	nodeFlags
 	token, secretFile               string
 	adopt, again, witness, observer bool
+	prepared                        bool // a template has written the settings of the new node
 }
 
 func (f *joinFlags) add(cmd *cobra.Command, a *app) {
@@ -92,8 +93,8 @@ member's place. A member that answers is never replaced.`,
 			return a.dryJoin(cmd, &f, []string{via}, "")
 		}
 		made, err := a.join(cmd, &f, via)
-		if err == nil {
-			err = f.ownCreated(made)
+		if err == nil && !f.again {
+			err = a.finishNode(&f.nodeFlags, made)
 		}
 		if err != nil {
 			return err
@@ -139,8 +140,9 @@ func (a *app) joinSettings(cmd *cobra.Command, f *joinFlags) (cfg config.Config,
 		return cfg, o, usage(cmd, errors.New("--again keeps the node's settings: omit --gateway"))
 	}
 	f.treeless = true // a witness has none, and other nodes find them
-	if f.again {
+	if f.again || f.prepared {
 		cfg, err = a.load(nil)
+		cfg.Prepared = f.prepared
 	} else {
 		cfg, err = f.config(cmd, a)
 	}
@@ -155,7 +157,7 @@ func (a *app) joinSettings(cmd *cobra.Command, f *joinFlags) (cfg config.Config,
 	}
 	return cfg, offline.JoinOptions{
 		Token: cmp.Or(config.Typed(f.token), a.env("TOKEN", "")), Adopt: f.adopt, Again: f.again, Follower: f.observer, Witness: f.witness,
-		FindTrees: !f.witness && !f.again && len(cfg.Trees) == 0, FindName: !f.named,
+		FindTrees: !f.witness && !f.again && len(cfg.Trees) == 0, FindName: !f.named && !f.prepared,
 		Equip: f.equip(cmd.Context(), a), Optional: f.optionalTrees(), Version: a.Version,
 		CheckFound: func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) },
 	}, nil

@@ -22,6 +22,7 @@ import (
 func (f *gatewayFlags) equip(ctx context.Context, a *app) func(*config.Config, map[string]string) {
 	return func(cfg *config.Config, kinds map[string]string) {
 		m, o := f.machine(a)
+		earlier := len(f.plans) > 0
 		f.plans = nil // of an earlier attempt
 		for i, t := range cfg.Trees {
 			kind := kinds[t.Name]
@@ -38,8 +39,10 @@ func (f *gatewayFlags) equip(ctx context.Context, a *app) func(*config.Config, m
 		for i, t := range cfg.Trees {
 			cfg.Trees[i] = setup.Connected(t, cfg.Trees)
 		}
-		a.printPlans(f.plans, cfg.GatewayRole)
-		a.warnOfLinks(cfg.Trees)
+		if !earlier {
+			a.printPlans(f.plans, cfg.GatewayRole)
+			a.warnOfLinks(cfg.Trees)
+		}
 	}
 }
 
@@ -126,8 +129,5 @@ func (a *app) printDryRun(f *gatewayFlags, previews []up.Preview) error {
 		show("replicated", p.Replicated)
 	}
 	fmt.Fprintln(a.textOut(), "nothing was changed: run the command without --dry-run")
-	return a.printFacts(struct {
-		Gateways []jsonGateway `json:"gateways"`
-		Files    []up.Preview  `json:"files,omitempty"`
-	}{list(f.jsonGateways()), previews})
+	return a.printFacts(upResult{Changed: true, Changes: []up.Change{}, Gateways: list(f.jsonGateways()), Files: previews})
 }

@@ -8,9 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
+	"github.com/gatesync/gatesync/node/datadir"
 )
 
 func (s *secretTrial) putFiles(t *testing.T, files ...string) {
@@ -99,15 +101,17 @@ func TestAddedGatewaysHaveSafeguards(t *testing.T) {
 	if r := run(t, "init", "--data-dir", a.dataDir, "--name", "gw1", "--listen", "127.0.0.1:7946", "--tree", "bare="+bare); r.code != 0 {
 		t.Fatalf("%+v", r)
 	}
-	cfg, err := a.load(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, path := range []string{bare, t.TempDir()} {
 		hooks := config.Hooks{Check: "'/a b/nginx' -c '{dir}/x y'", Apply: "true", Health: "true"}
 		want := setup.WithSafeguards(config.Tree{Name: "nginx", Path: path, Preset: "nginx", Hooks: hooks})
 		for _, first := range []bool{true, false} {
-			added, err := a.addGateway(setup.Plan{Trees: []config.Tree{want}}, &cfg)
+			r := up.Request{Gateways: []setup.Request{{Kind: "nginx"}}, Plans: []setup.Plan{{Trees: []config.Tree{want}}}}
+			due, _, err := r.Compare(datadir.Dir(a.dataDir), nil, nil, false)
+			if err = errors.Join(err, up.Write(a.dataDir, due)); err != nil {
+				t.Fatal(err)
+			}
+			cfg, err := a.load(nil)
+			added := len(due) > 0
 			if got := cfg.Trees[0]; err != nil || added != first || got.Hooks != want.Hooks || got.Rollout != want.Rollout {
 				t.Fatalf("added %t: %+v, %v", added, got, err)
 			}

@@ -15,7 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/policy/setting"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -25,9 +27,10 @@ type nodeFlags struct {
 	gatewayFlags
 	settings  config.Config // the defaults, with the values of the flags
 	trees     []string
-	treeless  bool // the trees may be missing: a witness, or a joiner that finds them
-	startsNow bool // the daemon follows at once, so its port must be free
-	named     bool // an operator has chosen the name; set by config
+	treeless  bool       // the trees may be missing: a witness, or a joiner that finds them
+	startsNow bool       // the daemon follows at once, so its port must be free
+	named     bool       // an operator has chosen the name; set by config
+	asked     up.Request // set by request
 }
 
 func (f *nodeFlags) add(cmd *cobra.Command) {
@@ -52,20 +55,44 @@ func (f *nodeFlags) add(cmd *cobra.Command) {
 	pathVar(fl, &s.TLS.Key, "tls-key", "this node's key of your own PKI")
 }
 
-// config returns the settings that the flags describe.
-func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
-	cfg := f.settings
-	cfg.DataDir = a.dataDir
-	cfg.Zone = cmp.Or(cfg.Zone, a.env("ZONE", ""))
-	var err error
+// request returns what the given flags ask for.
+func (f *nodeFlags) request(cmd *cobra.Command, a *app) (r up.Request, err error) {
+	r = up.Request{Settings: map[string]string{}, Gateways: f.requests, Health: f.health}
+	cfg := &f.settings
 	for _, path := range []*string{&cfg.Share, &cfg.TLS.CA, &cfg.TLS.Cert, &cfg.TLS.Key} {
 		// Earlier releases looked for a relative certificate only in the data directory, so that place comes first.
-		if _, missing := os.Stat(filepath.Join(cfg.DataDir, *path)); *path != "" && (missing != nil || path == &cfg.Share) {
+		if _, missing := os.Stat(filepath.Join(a.dataDir, *path)); *path != "" && (missing != nil || path == &cfg.Share) {
 			if *path, err = filepath.Abs(*path); err != nil {
-				return cfg, err
+				return r, err
 			}
 		}
 	}
+	for _, key := range setting.NodeKeys() {
+		flag := cmd.Flag(strings.NewReplacer(".", "-", "_", "-").Replace(key.Name))
+		if flag != nil && flag.Changed && (flag.Value.String() != "" || key.Name != "name") {
+			r.Settings[key.Name] = flag.Value.String()
+		}
+	}
+	for _, s := range a.listOrEnv(f.trees, "TREE") {
+		t, err := a.parseTree(s)
+		if err != nil {
+			return r, usage(cmd, err)
+		}
+		r.Trees = append(r.Trees, t)
+	}
+	f.asked = r
+	return r, nil
+}
+
+// config returns the settings that the flags describe.
+func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
+	r, err := f.request(cmd, a)
+	if err != nil {
+		return config.Config{}, err
+	}
+	cfg := f.settings
+	cfg.DataDir = a.dataDir
+	cfg.Zone = cmp.Or(cfg.Zone, a.env("ZONE", ""))
 	cfg.HTTPUnset = !cmd.Flags().Changed("http") && a.env("HTTP", "") == ""
 	// Settings that no flag has set come from GATESYNC_* variables.
 	for flag, to := range map[string]*string{"name": &cfg.Name, "listen": &cfg.Listen, "advertise": &cfg.Advertise, "http": &cfg.HTTP} {
@@ -79,18 +106,10 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	if cfg.Name == "" {
 		return cfg, usage(cmd, errors.New("--name is missing: a name for this node, like gw1"))
 	}
-	f.trees = a.listOrEnv(f.trees, "TREE")
-	if len(f.trees) == 0 && len(f.requests) == 0 && !f.treeless {
+	if len(r.Trees) == 0 && len(f.requests) == 0 && !f.treeless {
 		return cfg, treeMissing(cmd)
 	}
-	for _, s := range f.trees {
-		t, err := a.parseTree(s)
-		if err != nil {
-			return cfg, usage(cmd, err)
-		}
-		cfg.Trees = append(cfg.Trees, t)
-	}
-	if cfg.Trees, err = f.findGateways(cmd, a, cfg.Trees); err != nil {
+	if cfg.Trees, err = f.findGateways(cmd, a, r.Trees); err != nil {
 		return cfg, err
 	}
 	for _, p := range f.plans {

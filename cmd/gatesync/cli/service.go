@@ -17,7 +17,6 @@ import (
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/relocate"
-	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -37,16 +36,17 @@ func (a *app) startService(cmd *cobra.Command, f *upFlags) error {
 	if err != nil {
 		return err
 	}
-	if a.serviceIsCurrent(ctx, layout) {
-		if !f.added {
-			fmt.Fprintln(a.Stdout, "gatesync already runs as a service with these settings; nothing was changed")
+	if a.serviceIsCurrent(ctx) && systemd.RunsWith(ctx, layout) {
+		if !f.changed {
+			fmt.Fprintln(a.textOut(), "gatesync already runs as a service with these settings; nothing was changed")
 		}
 		return a.tryDaemon(ctx)
 	}
 	if err := a.installService(ctx, layout); err != nil {
 		return err
 	}
-	writePolicy(a.Stdout, policy)
+	f.changed = true
+	writePolicy(a.textOut(), policy)
 	offer, cancel := context.WithTimeout(ctx, serviceStartTimeout)
 	defer cancel()
 	if a.offerSecret(offer, f.secret); offer.Err() != nil {
@@ -61,9 +61,9 @@ func (a *app) startService(cmd *cobra.Command, f *upFlags) error {
 		return err
 	}
 	if len(cfg.Trees) > 0 {
-		fmt.Fprintf(a.Stdout, "to start the gateway with current files, add to its unit: Wants=%s and After=%[1]s\n", systemd.ResyncUnit)
+		fmt.Fprintf(a.textOut(), "to start the gateway with current files, add to its unit: Wants=%s and After=%[1]s\n", systemd.ResyncUnit)
 	}
-	fmt.Fprintf(a.Stdout, "gatesync runs as a service, and starts at boot\n\nnext:\n"+
+	fmt.Fprintf(a.textOut(), "gatesync runs as a service, and starts at boot\n\nnext:\n"+
 		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())
 	return nil
 }
@@ -123,8 +123,8 @@ func (a *app) serviceLayout(
 
 // serviceIsCurrent reports whether the service is enabled, and runs this version with the present settings
 // and with access to all trees.
-func (a *app) serviceIsCurrent(ctx context.Context, layout systemd.Layout) bool {
-	if !datadir.Dir(a.dataDir).LockedAfter(config.Path(a.dataDir)) || !systemd.RunsWith(ctx, layout) {
+func (a *app) serviceIsCurrent(ctx context.Context) bool {
+	if s, err := a.settings(ctx, false); err != nil || len(s.Waiting) > 0 || !systemd.Enabled(ctx) {
 		return false
 	}
 	s, err := a.daemonStatus(ctx)
@@ -185,7 +185,7 @@ func (a *app) installService(ctx context.Context, layout systemd.Layout) error {
 // writePolicy says what the hooks of the service may do as root.
 func writePolicy(w io.Writer, policy hookservice.Policy) {
 	for _, reload := range policy.Reloads {
-		fmt.Fprintf(w, "the apply hook may run: systemctl %s\n", reload)
+		fmt.Fprintf(w, "the service is allowed to run `systemctl %s` after a change\n", reload)
 	}
 	for _, name := range slices.Sorted(maps.Keys(policy.Tests)) {
 		fmt.Fprintf(w, "the check runs with the rights of %s: %s\n", policy.Tests[name].Unit, policy.Tests[name].Command)

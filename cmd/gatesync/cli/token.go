@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/setup"
@@ -41,7 +43,9 @@ standard error. --json prints both.`,
 			return usage(cmd, fmt.Errorf("--ttl %s --uses %d: both must be greater than zero", ttl, uses))
 		}
 		res, err := a.ask().Token(cmd.Context(), &pb.TokenRequest{TtlNs: int64(ttl), Uses: uses})
-		if err != nil {
+		if errors.Is(err, cluster.ErrNoQuorum) {
+			return fmt.Errorf("%w; start the missing voters, or run `gatesync recover` if they are gone for good", err)
+		} else if err != nil {
 			return err
 		}
 		uses := cmp.Or(res.GetUses(), uses) // an older daemon does not say

@@ -5,13 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
@@ -19,8 +22,9 @@ import (
 
 // listedTree is a tree in the output of `trees`. Path is empty if only other nodes have the tree.
 type listedTree struct {
-	Name string `json:"name"`
-	Path string `json:"path"`
+	Name    string `json:"name"`
+	Path    string `json:"path"`
+	Changed *bool  `json:"changed,omitempty"` // by add or remove
 }
 
 func (a *app) treesCmd() *cobra.Command {
@@ -49,10 +53,19 @@ func (a *app) showTrees(s status.Settings) error {
 	return a.printFacts(list(trees))
 }
 
+// showEditedTree says whether add or remove has changed a tree. With --json it lists all trees.
+func (a *app) showEditedTree(ctx context.Context, name string, changed bool) error {
+	s, err := a.settings(ctx, false)
+	s.ClusterTrees = append(s.ClusterTrees, status.ClusterTree{Name: name})
+	trees := lists.Map(listTrees(s), func(t listedTree) listedTree { return listedTree{t.Name, t.Path, new(changed && t.Name == name)} })
+	result := map[bool]string{true: "has the new options", false: "is as asked already; nothing was changed"}[changed]
+	return cmp.Or(err, a.printResult(trees, "tree %s %s\n", name, result))
+}
+
 func listTrees(s status.Settings) (trees []listedTree) {
 	for _, x := range s.InForce {
 		if isTreeKey(x.Key, ".path") {
-			trees = append(trees, listedTree{strings.TrimSuffix(strings.TrimPrefix(x.Key, "trees."), ".path"), x.Value})
+			trees = append(trees, listedTree{Name: strings.TrimSuffix(strings.TrimPrefix(x.Key, "trees."), ".path"), Path: x.Value})
 		}
 	}
 	for _, t := range s.ClusterTrees {
@@ -92,6 +105,9 @@ joins: a file that differs is replaced and a copy is saved. An additional one is
 		if err != nil {
 			return err
 		}
+		if have, _ := config.LookUp(before.InForce, "trees."+t.Name+".path"); filepath.Clean(have.Value) == t.Path {
+			return a.addTreeAgain(cmd.Context(), t)
+		}
 		t, known := withFirstRules(t, before.ClusterTrees)
 		t, hooked := a.withOwnHooks(cmd.Context(), t, before.ClusterTrees)
 		_, running, err := a.changeSettings(cmd.Context(), func() error { return config.AddTrees(a.dataDir, []config.Tree{t}) })
@@ -103,7 +119,7 @@ joins: a file that differs is replaced and a copy is saved. An additional one is
 		}
 		switch {
 		case a.json:
-			return a.showSettings(cmd.Context(), nodeChoice{}, (*app).showTrees)
+			return a.showEditedTree(cmd.Context(), t.Name, true)
 		case !running:
 			fmt.Fprintf(a.Stdout, "tree %s is written; the daemon uses it from its next start\n"+
 				"if other nodes have this tree, `gatesync status` then shows whether their rules differ\n", t.Name)
@@ -118,6 +134,19 @@ joins: a file that differs is replaced and a copy is saved. An additional one is
 		return nil
 	}
 	return a.jsonFlag(cmd)
+}
+
+// addTreeAgain gives a tree of this node the options of t.
+func (a *app) addTreeAgain(ctx context.Context, t config.Tree) error {
+	cfg, err := a.load(nil)
+	changes := up.Request{Trees: []config.Tree{t}}.TreeChanges(cfg)
+	if err == nil {
+		_, _, err = a.changeSettings(ctx, func() error { return up.Write(a.dataDir, changes) })
+	}
+	if err != nil {
+		return err
+	}
+	return a.showEditedTree(ctx, t.Name, len(changes) > 0)
 }
 
 // withFirstRules gives a tree the rules of a new tree, or those of the other nodes, and reports whether
@@ -148,6 +177,10 @@ A tree with saved copies is refused, because the node would not keep their conte
 	cmd.Flags().BoolVar(&force, "force", false, "remove the tree even if it has saved copies")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]
+		if cfg, err := a.load(nil); err == nil && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Name == name }) {
+			fmt.Fprintf(a.textErr(), "this node has no tree %q\n", name)
+			return a.showEditedTree(cmd.Context(), name, false)
+		}
 		if !force {
 			if err := a.checkNoConflicts(cmd.Context(), name); err != nil {
 				return err
@@ -158,7 +191,7 @@ A tree with saved copies is refused, because the node would not keep their conte
 		case err != nil:
 			return err
 		case a.json:
-			return a.showSettings(cmd.Context(), nodeChoice{}, (*app).showTrees)
+			return a.showEditedTree(cmd.Context(), name, true)
 		case !running:
 			fmt.Fprintf(a.Stdout, "tree %s is removed from gatesync.yaml; no file was deleted\n", name)
 		default:

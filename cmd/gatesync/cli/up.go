@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path/filepath"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
@@ -32,11 +32,13 @@ func (a *app) upCmd() *cobra.Command {
 		Long: `Run the daemon of this node. If the data directory has no node yet, create one first.
 Without HOST:PORT this creates a new cluster. With HOST:PORT and a token it joins
 that member's cluster. It waits for members and DNS names that are not there yet, and
-answers /healthz meanwhile. Once the node exists, the settings count: the command
-names the setup flags that differ from them, and uses HOST:PORT only to find members.
-So you can always start the node with the same command. If both the list and the
-secret are new to its cluster, the node is taken for a clone and does not start.
-A token of another cluster is refused.
+answers /healthz meanwhile. A gatesync.yaml that is there already gives the settings.
+
+If the node exists, the command applies each flag that is new or has changed since
+the last time. An unchanged flag leaves a later ` + "`gatesync config set`" + ` alone, and an
+omitted one resets nothing. So you can always start the node with the same command.
+If both the list and the secret are new to its cluster, the node is taken for a clone
+and does not start. A token of another cluster is refused.
 
 With --gateway it sets up an installed WSO2 API Manager, nginx, HAProxy or Tomcat. It
 finds the trees, their preset and owner, and the hooks, prints them, and writes them
@@ -80,61 +82,33 @@ the file. The others wait for that file, and all keep its token valid.`,
 	f.add(cmd, a)
 	pathVar(cmd.Flags(), &f.tokenFile, "token-file", "file with the join token, or where the first node writes it")
 	cmd.Flags().BoolVar(&f.service, "service", false, "run the daemon as a systemd service that also starts at boot")
+	durationVar(cmd.Flags(), &f.timeout, "timeout", "fail if the set-up takes longer; 0 means no limit")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := f.complete(a, args); err != nil {
 			return usage(cmd, err)
 		}
-		if f.dryRun {
+		if f.dryRun && config.Missing(a.dataDir) != nil {
 			return a.dryJoin(cmd, &f.joinFlags, f.members, f.tokenFile)
 		}
-		if f.service {
-			if err := a.checkService(cmd, &f); err != nil {
-				return err
-			}
-		} else if err := a.refuseForeground(); err != nil {
-			return err
-		}
-		var badSecret error
-		f.secret, badSecret = a.joinSecret(f.secretFile)
-		_, err := datadir.Dir(a.dataDir).ReadNode()
+		unlimited := cmd.Context()
+		ctx, cancel := context.WithTimeout(unlimited, cmp.Or(f.timeout, math.MaxInt64))
+		defer cancel()
+		cmd.SetContext(ctx)
+		done, err := a.setUp(cmd, &f)
+		cmd.SetContext(unlimited)
 		switch {
-		case errors.As(err, new(*datadir.PartError)) && !f.service:
-			err = nil // the daemon joins again if it can, and otherwise reports the loss
-		case err == nil:
-			if err := a.resume(cmd.Context(), &f); err != nil {
-				return err
-			}
-			if err := a.printDifferences(cmd, &f); err != nil {
-				return err
-			}
-			if badSecret != nil {
-				a.warnOfSecret(badSecret)
-			}
-		case errors.Is(err, fs.ErrNotExist) && badSecret != nil:
-			err = usage(cmd, badSecret)
-		case errors.Is(err, fs.ErrNotExist):
-			err = a.makeNode(cmd, &f)
-		}
-		if errors.Is(err, context.Canceled) && !f.service { // as the daemon ends on SIGTERM
+		case errors.Is(err, context.Canceled) && !f.service: // as the daemon ends on SIGTERM
 			fmt.Fprintln(a.Stderr, "stopped before this node became a member")
 			return nil
-		}
-		if err != nil {
+		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+			return fmt.Errorf("the set-up has not ended within --timeout %s; the same command continues it: %w", f.timeout, err)
+		case err != nil:
 			return err
 		}
-		a.proposeWorkerRole()
-		a.warnOfStandby()
-		if f.service {
-			return a.startService(cmd, &f)
+		if err := a.printFacts(upResult{Changed: f.changed, Changes: list(f.changes), Gateways: list(f.jsonGateways())}); done || err != nil {
+			return err
 		}
-		if f.added && a.daemonAnswers(cmd.Context()) {
-			if _, err := a.settings(cmd.Context(), true); err != nil {
-				return err
-			}
-			fmt.Fprintln(a.Stdout, "the running daemon has the new settings")
-			return a.tryDaemon(cmd.Context())
-		}
-		a.daemon.trial = f.added || f.startsNow && len(f.plans) > 0
+		a.daemon.trial = f.changed && len(f.plans) > 0
 		defer periodic.InBackground(cmd.Context(), func(ctx context.Context) { a.offerSecret(ctx, f.secret) })()
 		if f.tokenFile != "" {
 			self, _ := datadir.Dir(a.dataDir).ReadNode() // the start of the daemon reports a failure
@@ -143,7 +117,62 @@ the file. The others wait for that file, and all keep its token valid.`,
 		}
 		return a.serve(cmd, a.seedFlags(&f), f.credential)
 	}
-	return cmd
+	return a.jsonFlag(cmd)
+}
+
+// setUp creates or changes the node. It reports whether the command is done, and so runs no daemon itself.
+func (a *app) setUp(cmd *cobra.Command, f *upFlags) (done bool, err error) {
+	ctx := cmd.Context()
+	_, absent := datadir.Dir(a.dataDir).ReadNode()
+	if f.prepared = errors.Is(absent, fs.ErrNotExist) && config.Missing(a.dataDir) == nil; f.dryRun {
+		return true, a.followFlags(cmd, f)
+	}
+	if err = a.refuseForeground(); f.service {
+		err = a.checkService(cmd, f)
+	}
+	var badSecret error
+	f.secret, badSecret = a.joinSecret(f.secretFile)
+	switch {
+	case err != nil:
+	case errors.As(absent, new(*datadir.PartError)) && !f.service: // the daemon joins again if it can, and otherwise reports the loss
+	case absent == nil:
+		if err = a.resume(ctx, f); err == nil {
+			err = a.followFlags(cmd, f)
+		}
+		if badSecret != nil {
+			a.warnOfSecret(badSecret)
+		}
+	case !errors.Is(absent, fs.ErrNotExist):
+		err = absent
+	case badSecret != nil:
+		err = usage(cmd, badSecret)
+	default:
+		err = a.makeNode(cmd, f)
+	}
+	if err != nil {
+		return false, err
+	}
+	a.proposeWorkerRole()
+	a.warnOfStandby()
+	if f.service {
+		return true, a.startService(cmd, f)
+	}
+	if !f.changed && !a.json || !a.daemonAnswers(ctx) {
+		return false, nil
+	}
+	if s, err := a.settings(ctx, true); err != nil || len(s.Restart) > 0 {
+		return true, cmp.Or(err, fmt.Errorf("the running daemon uses the new %s only after a restart", strings.Join(s.Restart, ", ")))
+	}
+	fmt.Fprintln(a.textOut(), "the running daemon has the new settings")
+	return true, a.tryDaemon(ctx)
+}
+
+// upResult is the JSON of up, and of the dry runs of init and join.
+type upResult struct {
+	Changed  bool          `json:"changed"` // the node, its settings or its service
+	Changes  []up.Change   `json:"changes"`
+	Gateways []jsonGateway `json:"gateways"`
+	Files    []up.Preview  `json:"files,omitempty"`
 }
 
 // upFlags are the flags and the arguments of up.
@@ -153,6 +182,9 @@ type upFlags struct {
 	tokenFile string
 	secret    transport.Secret // read once, because the file may be a pipe
 	joined    bool             // this run has joined a cluster
+	timeout   time.Duration
+	changed   bool // see upResult
+	changes   []up.Change
 }
 
 // complete reads the list, and the variables for flags that are not set.
@@ -202,10 +234,15 @@ func (a *app) resume(ctx context.Context, f *upFlags) error {
 
 // makeNode creates the node of an empty data directory.
 func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
-	f.startsNow = true
+	f.startsNow, f.changed = true, true
+	if f.prepared {
+		if err := a.followFlags(cmd, f); err != nil {
+			return err
+		}
+	}
 	res, err := a.foundOrJoin(cmd, f)
 	if err == nil {
-		err = f.ownCreated(res.Made)
+		err = a.finishNode(&f.nodeFlags, res.Made)
 	}
 	switch {
 	case errors.Is(err, up.ErrNoToken), errors.Is(err, up.ErrNoMember):
@@ -214,12 +251,12 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 		return err
 	case res.Founded:
 		a.printCreated(res.Made)
-		fmt.Fprintf(a.Stdout, "for the next node: gatesync token%s\n", a.dataDirFlag())
+		fmt.Fprintf(a.textOut(), "for the next node: gatesync token%s\n", a.dataDirFlag())
 	default:
 		f.joined = true
 		a.printJoined(res.Made)
 	}
-	fmt.Fprintln(a.Stdout)
+	fmt.Fprintln(a.textOut())
 	return nil
 }
 
@@ -232,46 +269,19 @@ func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err er
 				"name a member, like `gatesync up 10.0.0.1`"))
 		case len(cfg.Trees) == 0:
 			return offline.Made{}, treeMissing(cmd)
+		case !f.prepared:
+			cfg = withNewestRules(cfg)
 		}
-		return offline.InitWithSecret(ctx, withNewestRules(cfg), o.Join.Secret)
+		return offline.InitWithSecret(ctx, cfg, o.Join.Secret)
 	}
 	if o.Config, o.Join, err = a.joinSettings(cmd, &f.joinFlags); err != nil {
 		return res, err
 	}
+	if len(o.Members) == 0 {
+		o.Members = o.Config.Seeds
+	}
 	o.Join.Secret = f.secret
 	return up.Make(cmd.Context(), o)
-}
-
-// printDifferences names the flags that an existing node does not follow. It follows only a new --gateway.
-func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) error {
-	flags := map[string]string{}
-	cmd.Flags().Visit(func(flag *pflag.Flag) { flags[flag.Name] = flag.Value.String() })
-	if share, err := filepath.Abs(f.settings.Share); err == nil && f.settings.Share != "" {
-		flags["share"] = share
-	}
-	var trees []config.Tree
-	var lines []string
-	for _, s := range a.listOrEnv(f.trees, "TREE") {
-		if t, err := a.parseTree(s); err != nil {
-			lines = append(lines, err.Error())
-		} else {
-			trees = append(trees, t)
-		}
-	}
-	if f.service && a.seedFlags(f) != nil { // the service reads only the settings
-		lines = append(lines, "the list "+strings.Join(f.members, ",")+" has addresses that `seeds` lacks")
-	}
-	lacks, err := a.addGateways(cmd, &f.gatewayFlags, trees)
-	if err != nil {
-		return err
-	}
-	lines = append(lines, lacks...)
-	differences, _ := up.Differences(a.dataDir, a.Environ, flags, trees) // the start of the daemon reports bad settings
-	if lines = append(lines, differences...); len(lines) > 0 {
-		fmt.Fprintf(a.Stderr, "this node exists already, so these flags are ignored; to change the node, edit %s:\n  %s\n",
-			config.Path(a.dataDir), strings.Join(lines, "\n  "))
-	}
-	return nil
 }
 
 // seedFlags returns the settings for this run that add the addresses of the list to the seeds.

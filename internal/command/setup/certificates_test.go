@@ -50,11 +50,11 @@ func TestHooksOfARestoredNodeConnectItsCertificates(t *testing.T) {
 	p := Plan{Trees: []config.Tree{{Name: "nginx", Path: "/x/nginx", Hooks: config.Hooks{Apply: "reload"}}}}
 	trees := []config.Tree{{Name: "conf", Path: "/x/nginx"}, {Name: "certs", Path: "/x/le", Preset: "certbot"}, {Name: "web", Path: "/x/web"}}
 	want := [][2]string{{"trees.conf.hooks.apply", "reload"}, {"trees.certs.hooks.shared_with", "conf"}}
-	if got := p.HooksFor(trees); !slices.Equal(got, want) {
+	if got := p.SettingsFor(trees, false); !slices.Equal(got, want) {
 		t.Errorf("settings %q, want %q", got, want)
 	}
 	trees[0].Hooks.Apply = "own"
-	if got := p.HooksFor(trees); len(got) > 0 {
+	if got := p.SettingsFor(trees, false); len(got) > 0 {
 		t.Errorf("a node that was set up gets %q", got)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // IsKind reports whether --gateway knows a kind of gateway.
@@ -80,18 +81,22 @@ func (m Machine) Equip(ctx context.Context, kind string, t config.Tree, o Option
 	return p, nil
 }
 
+// GatewayOf returns the value of --gateway that finds a tree on this machine, and its plan.
+func (m Machine) GatewayOf(ctx context.Context, t config.Tree) (string, Plan, error) {
+	r, p, err := m.locate(ctx, t.Preset, t.Path, installDirs(t.Preset, t.Path), Options{DryRun: true})
+	return strings.TrimSuffix(r.Kind+"="+r.Dir, "="), p, err
+}
+
 // JoinFlags returns the flags that give an equal machine these trees. complete is set if it also gets hooks for all that have some.
 func (m Machine) JoinFlags(ctx context.Context, trees []config.Tree) (flags [][2]string, complete bool) {
 	var gateways [][2]string
 	health, complete := "", true
 	for _, t := range trees {
 		var found config.Tree
-		if kind := KindOf(t); kind != "" {
-			if r, p, err := m.locate(ctx, kind, t.Path, installDirs(kind, t.Path), Options{DryRun: true}); err == nil {
+		if KindOf(t) != "" {
+			if gateway, p, err := m.GatewayOf(ctx, t); err == nil {
 				found = p.Trees[indexOfPath(p.Trees, t.Path)]
-				if flag := [2]string{"--gateway", strings.TrimSuffix(kind+"="+r.Dir, "=")}; !slices.Contains(gateways, flag) {
-					gateways = append(gateways, flag)
-				}
+				gateways = lists.AppendNew(gateways, [2]string{"--gateway", gateway})
 				if t.Hooks.Health != found.Hooks.Health && isPortableHealth(t.Hooks.Health) {
 					health = t.Hooks.Health
 				}

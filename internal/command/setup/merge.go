@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/setting"
 )
 
@@ -45,45 +46,22 @@ func (p Plan) IsNew(trees []config.Tree) bool {
 	return !slices.ContainsFunc(p.Trees, func(t config.Tree) bool { return indexOfPath(trees, t.Path) >= 0 })
 }
 
-// Missing returns lines that say what the trees of an existing node lack of a plan. A hook that the
-// node has is never reported, because the operator may have chosen it.
-func Missing(p Plan, trees []config.Tree) (lines []string) {
-	indented := func(indent string, settings []string) {
-		for _, line := range settings {
-			lines = append(lines, indent+line)
-		}
-	}
-	for _, want := range p.Trees {
-		at := indexOfPath(trees, want.Path)
-		if at < 0 {
-			lines = append(lines, fmt.Sprintf("--gateway %s has a tree that `trees` lacks:", p.Kind), "  - name: "+want.Name)
-			indented("    ", want.Settings())
-			continue
-		}
-		have := trees[at]
-		if have.Preset != want.Preset {
-			lines = append(lines, fmt.Sprintf("--gateway %s has another preset: run `gatesync preset %s --tree %s`",
-				p.Kind, want.Preset, have.Name))
-		}
-		h := have.Hooks
-		h.Check, h.Apply = cmp.Or(h.Check, want.Hooks.Check), cmp.Or(h.Apply, want.Hooks.Apply)
-		h.Health = cmp.Or(h.Health, want.Hooks.Health)
-		if h != have.Hooks {
-			h.Timeout, h.HealthAfter = cmp.Or(h.Timeout, want.Hooks.Timeout), cmp.Or(h.HealthAfter, want.Hooks.HealthAfter)
-			h.PIDFile = cmp.Or(h.PIDFile, want.Hooks.PIDFile)
-			lines = append(lines, fmt.Sprintf("--gateway %s has hooks that tree %s lacks; write this there, and run the command again:",
-				p.Kind, have.Name), "  hooks:")
-			indented("    ", h.Settings())
-		}
-	}
-	return lines
+// TreeAt returns the tree that has a directory.
+func TreeAt(trees []config.Tree, path string) (config.Tree, bool) {
+	return lists.Find(trees, func(t config.Tree) bool { return resolved(t.Path) == resolved(path) })
 }
 
-// HooksFor returns the keys and values that give the hooks of a plan to those trees of a node that have none.
-func (p Plan) HooksFor(trees []config.Tree) (settings [][2]string) {
+// SettingsFor returns the keys and values that give the hooks of a plan to those trees of a node that have none.
+// With complete, the trees also get the preset, and each hook that they lack.
+func (p Plan) SettingsFor(trees []config.Tree, complete bool) (settings [][2]string) {
 	for _, want := range slices.Concat(p.Trees, p.certificateTrees(trees)) {
-		if at := indexOfPath(trees, want.Path); at >= 0 && !HasHooks(trees[at]) {
-			settings = append(settings, Additions(trees[at], want)...)
+		have, ok := TreeAt(trees, want.Path)
+		lacks := have.Hooks.SharedWith == "" && slices.Contains([]string{have.Hooks.Check, have.Hooks.Apply, have.Hooks.Health}, "")
+		if ok && (!HasHooks(have) || complete && lacks) {
+			settings = append(settings, Additions(have, want)...)
+		}
+		if ok && complete && have.Preset != want.Preset {
+			settings = append(settings, [2]string{"trees." + have.Name + ".preset", want.Preset})
 		}
 	}
 	return settings

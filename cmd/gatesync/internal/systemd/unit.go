@@ -131,6 +131,11 @@ func RunsWith(ctx context.Context, l Layout) bool {
 			return false
 		}
 	}
+	return Enabled(ctx)
+}
+
+// Enabled reports whether the service runs with its present unit files, and starts at boot.
+func Enabled(ctx context.Context) bool {
 	out, err := Systemctl(ctx, "show", "--property=ActiveState", "--property=UnitFileState", "--property=NeedDaemonReload", Unit)
 	state := strings.Fields(out)
 	slices.Sort(state)

@@ -1,5 +1,5 @@
 // Package up does the work of `gatesync up` before the daemon starts. Make waits until it can join a
-// cluster or may found one. Differences compares the flags with the settings of a node that exists.
+// cluster or may found one. A Request compares the flags with the settings of a node that exists.
 //
 // The package promises:
 //

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -125,27 +124,5 @@ func TestOnlyNodesWithTheSecretVote(t *testing.T) {
 	var a answer
 	if err := json.Unmarshal(restarted.answer([]byte("{}")), &a); err != nil || a.Vote == "" {
 		t.Errorf("after a restart the node answers %+v, %v", a, err)
-	}
-}
-
-func TestDifferences(t *testing.T) {
-	cfg := testConfig(t, "127.0.0.1:7946")
-	if _, err := offline.Init(t.Context(), cfg); err != nil {
-		t.Fatal(err)
-	}
-	same := map[string]string{"name": "gw1", "listen": "127.0.0.1", "http": "off", "write": "any", "gateway-role": "manager", "token": "x"}
-	got, err := Differences(cfg.DataDir, nil, same, []config.Tree{{Name: "conf", Path: cfg.Trees[0].Path, Preset: "plain"}})
-	if err != nil || len(got) > 0 {
-		t.Errorf("the same flags: %q, %v", got, err)
-	}
-	trees := []config.Tree{{Name: "conf", Preset: "nginx", Ignore: []string{"*.tmp"}}, {Name: "more"}}
-	got, err = Differences(cfg.DataDir, nil, map[string]string{"name": "gw2", "write": "never"}, trees)
-	want := []string{
-		`--name is "gw2", the settings have "gw1"`, `--write is "never", the settings have "any"`,
-		`--tree conf has the preset "nginx", the settings have "plain"`, `--tree conf ignores "*.tmp", the settings do not`,
-		`--tree more is not in the settings`,
-	}
-	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("other flags: %q, %v", got, err)
 	}
 }

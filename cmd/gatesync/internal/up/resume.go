@@ -38,7 +38,7 @@ func Resume(ctx context.Context, o Options) error {
 	}
 	err = followList(ctx, o, former)
 	if err == nil {
-		err = saveList(d, o.Members)
+		err = saveList(d, d.ListPath(), o.Members)
 	}
 	if err != nil { // a full disk must not keep the node from serving
 		fmt.Fprintf(o.Progress, "cannot save the new list of addresses: %v\n", err)
@@ -47,15 +47,15 @@ func Resume(ctx context.Context, o Options) error {
 }
 
 // saveList gives the file to the owner of the node, because root runs `up --service` for another user.
-func saveList(d datadir.Dir, members []string) error {
-	if err := datadir.WriteJSON(d.ListPath(), members); err != nil || os.Geteuid() != 0 {
+func saveList(d datadir.Dir, file string, words []string) error {
+	if err := datadir.WriteJSON(file, words); err != nil || os.Geteuid() != 0 {
 		return err
 	}
 	var node syscall.Stat_t
 	if err := syscall.Stat(d.NodePath(), &node); err != nil {
 		return err
 	}
-	return os.Lchown(d.ListPath(), int(node.Uid), int(node.Gid))
+	return os.Lchown(file, int(node.Uid), int(node.Gid))
 }
 
 // readCloneFacts compares the list with the former one. If it is new, it compares it and the secret with the log.

@@ -1,0 +1,183 @@
+package up
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/policy/setting"
+	"github.com/gatesync/gatesync/node/datadir"
+)
+
+// Request is what the flags of a command ask of a node.
+type Request struct {
+	Settings map[string]string // by key
+	Trees    []config.Tree     // of --tree
+	Gateways []setup.Request
+	Plans    []setup.Plan // one for each of Gateways, or none
+	Health   string
+}
+
+// Change is one difference between a Request and the settings.
+type Change struct {
+	Key  string `json:"key"`
+	From string `json:"from"`
+	To   string `json:"to"`
+	// Tree is set if the node lacks the whole tree. Key is then its path.
+	Tree *config.Tree `json:"-"`
+	flag string       // that asks for it; "" if it is due even when no flag has changed
+}
+
+func (c Change) String() string { return fmt.Sprintf("%s: %q -> %q", c.Key, c.From, c.To) }
+
+// Flags has a word for each flag of a command and each option of its trees, with the value. It is nil if they are unknown.
+type Flags []string
+
+const flagsFile = "flags.json"
+
+// LastFlags returns the flags that the settings of a node have last followed. Releases before 1.0.0 did not save them.
+func LastFlags(d datadir.Dir) (last Flags) {
+	_ = datadir.ReadJSON(d.Path(flagsFile), &last) // then they are unknown
+	return last
+}
+
+// Save lets LastFlags return the flags of r.
+func (r Request) Save(d datadir.Dir) error {
+	flags := append(Flags{"health=" + r.Health}, lists.Map(r.Gateways, gatewayFlag)...)
+	for _, key := range slices.Sorted(maps.Keys(r.Settings)) {
+		flags = append(flags, key+"="+r.Settings[key])
+	}
+	for _, t := range r.Trees {
+		flags = append(flags, lists.Map(treeChanges(config.Tree{}, t), func(c Change) string { return c.flag })...)
+	}
+	if slices.Equal(flags, LastFlags(d)) {
+		return nil
+	}
+	return saveList(d, d.Path(flagsFile), flags)
+}
+
+func gatewayFlag(g setup.Request) string { return "gateway=" + g.Kind + "=" + g.Dir }
+
+// IsNew reports whether the last command is known not to have named a gateway.
+func (last Flags) IsNew(g setup.Request) bool {
+	return last != nil && !slices.Contains(last, gatewayFlag(g))
+}
+
+// Compare returns the changes that new flags ask for, and the differences that stay because their flags may be old.
+// With asked, an unknown flag counts as new if no person has chosen a value for its key.
+func (r Request) Compare(d datadir.Dir, environ []string, last Flags, asked bool) (due, left []Change, err error) {
+	cfg, have, err := config.Explain(string(d), config.Source{Environ: environ})
+	if err != nil {
+		return nil, nil, err
+	}
+	// The flags are read like settings, so that another spelling of one value is no difference.
+	_, want, invalid := config.Explain(string(d), config.Source{Environ: environ, Flags: r.Settings})
+	node, _ := d.ReadNode() // a template has none
+	implied := map[string]string{"write": "any", "edits": "repair", "gateway_role": node.GatewayRole}
+	var all []Change
+	for i, s := range have {
+		typed, given := r.Settings[s.Key]
+		c := Change{Key: s.Key, From: s.Value, To: typed, flag: s.Key + "=" + typed}
+		if invalid == nil {
+			c.To = want[i].Value
+		}
+		if given && cmp.Or(c.To, implied[s.Key]) != cmp.Or(c.From, implied[s.Key]) {
+			all = append(all, c)
+		}
+	}
+	for _, c := range slices.Concat(all, r.gatewayChanges(datadir.WithClusterRules(cfg).Trees, last), r.TreeChanges(cfg)) {
+		now, _ := config.LookUp(have, c.Key) // a new tree has no keys
+		switch c.From = now.Value; {
+		case slices.ContainsFunc(due, func(o Change) bool { return o.Key == c.Key && o.To == c.To }):
+		case c.flag == "", last != nil && !slices.Contains(last, c.flag), last == nil && asked && now.Value == now.Default:
+			due = append(due, c)
+		default:
+			left = append(left, c)
+		}
+	}
+	if len(due) == 0 {
+		return nil, left, nil
+	}
+	return due, left, invalid
+}
+
+// gatewayChanges adds what trees lack of the plans. Only --health replaces a hook, because a person may have chosen it.
+func (r Request) gatewayChanges(trees []config.Tree, last Flags) (all []Change) {
+	add := func(flag string, pairs ...[2]string) {
+		all = append(all, lists.Map(pairs, func(p [2]string) Change { return Change{Key: p[0], To: p[1], flag: flag} })...)
+	}
+	for i, p := range r.Plans {
+		isNew := last.IsNew(r.Gateways[i])
+		p = p.WithOptional(trees)
+		if paths := p.Repoint(trees); len(paths) > 0 {
+			if r.Gateways[i].Dir != "" && (isNew || last == nil) {
+				add("", paths...)
+			}
+			continue
+		}
+		add("", p.SettingsFor(trees, isNew)...)
+		for _, want := range p.Trees {
+			named := slices.ContainsFunc(trees, func(t config.Tree) bool { return t.Name == want.Name })
+			switch have, ok := setup.TreeAt(trees, want.Path); {
+			case !ok && (isNew || p.IsNew(trees) && !named):
+				all = append(all, Change{Key: "trees." + want.Name + ".path", To: want.Path, Tree: &want})
+			case ok && r.Health != "" && want.Hooks.Health == r.Health && have.Hooks.Health != r.Health:
+				add("health="+r.Health, [2]string{"trees." + have.Name + ".hooks.health", r.Health})
+			}
+		}
+	}
+	return all
+}
+
+// TreeChanges compares the options that Trees have with the settings.
+func (r Request) TreeChanges(cfg config.Config) (all []Change) {
+	for _, want := range r.Trees {
+		have, ok := lists.Find(cfg.Trees, func(t config.Tree) bool { return t.Name == want.Name })
+		have.Write, have.Edits = cfg.Direction(have)
+		have.Path, have.StandbyAfter = filepath.Clean(have.Path), config.Duration(have.StandbyDelay())
+		have.Preset, have.Storage = cmp.Or(have.Preset, "plain"), cmp.Or(have.Storage, "auto")
+		changes := treeChanges(have, want)
+		if !ok {
+			changes = changes[:1]
+			changes[0].Tree = &want
+		}
+		all = append(all, changes...)
+	}
+	return all
+}
+
+// treeChanges begins with the path. It adds patterns, and removes none.
+func treeChanges(have, want config.Tree) (all []Change) {
+	merged := want
+	merged.Ignore = lists.AppendNew(slices.Clone(have.Ignore), want.Ignore...)
+	for _, key := range append([]string{"path", "hooks.shared_with"}, setting.TreeOptions()...) {
+		if typed := setting.Field(&want, key); !typed.IsZero() && setting.Differ(merged, have, []string{key}) {
+			c := Change{Key: "trees." + want.Name + "." + key, To: fmt.Sprint(typed)}
+			if c.flag = c.Key + "=" + c.To; key == "ignore" {
+				patterns, _ := json.Marshal(merged.Ignore) // a pattern may have a comma
+				c.To = string(patterns)
+			}
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// Write makes changes in the settings file.
+func Write(dataDir string, changes []Change) error {
+	for _, c := range changes {
+		if c.Tree == nil {
+			continue
+		}
+		if err := config.AddTrees(dataDir, []config.Tree{*c.Tree}); err != nil {
+			return err
+		}
+	}
+	return config.SetAll(dataDir, lists.Map(changes, func(c Change) [2]string { return [2]string{c.Key, c.To} }))
+}
