@@ -55,7 +55,11 @@ func (t *blobReceiver) take(first *pb.Piece) (blobErr, streamErr error) {
 // read passes the data of the pieces to store, unless the blob is here. The store pulls, so a slow disk
 // slows the sender down and nothing is buffered in between.
 func (t *blobReceiver) read(check pieceChecker, store func(io.Reader) error) (blobErr, streamErr error) {
+	defer t.push.incoming.received.Delete(t.ref.Digest)
 	data := pieces.NewReader(func() ([]byte, error) {
+		if check.got > 0 {
+			t.push.incoming.received.Store(t.ref.Digest, float64(check.got)/float64(check.size))
+		}
 		p, err := t.next()
 		if err != nil {
 			return nil, err

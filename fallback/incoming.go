@@ -15,6 +15,15 @@ import (
 type incomingBlobs struct {
 	mu sync.Mutex
 	m  map[manifest.BlobRef]*incomingBlob
+
+	received sync.Map // digest to the result of Received
+}
+
+// Received returns the part of an arriving blob that is here, from 0 to 1.
+func (p *Push) Received(d manifest.Digest) float64 {
+	v, _ := p.incoming.received.Load(d)
+	part, _ := v.(float64)
+	return part
 }
 
 // incomingBlob is a blob that is arriving.

@@ -47,7 +47,8 @@ func (n *node) quiet(limit time.Duration) {
 	n.t.Helper()
 	eventually(n.t, limit, n.name+" is content", func() error {
 		a := n.ask("status")
-		if a.code != 0 || strings.Contains(a.stdout, "needs attention") {
+		lasting := strings.Count(a.stdout, "this node keeps") + strings.Count(a.stdout, "a change was taken back")
+		if a.code != 0 || strings.Contains(a.stdout, "needs attention") || strings.Count(a.stdout, "\n  - ") > lasting {
 			return fmt.Errorf("status: exit code %d:\n%s%s", a.code, a.stdout, a.stderr)
 		}
 		return nil

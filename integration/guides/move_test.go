@@ -42,7 +42,7 @@ gatesync up --service; gatesync wait --timeout 2m; test "$(stat -c %U /var/lib/s
 
 	t.Log("the node switches to its copy without a restart")
 	h.Await(t, "gatesync wait; cmp /opt/gw/server/f /var/lib/standby/f")
-	h.Await(t, "gatesync status | grep 'server: the standby copy' | grep -v 'not complete'")
+	h.Await(t, "COLUMNS=1000 gatesync status | grep 'server: the standby copy' | grep -v 'not complete'")
 	h.Must(t, "echo "+pid+" >pid; mkdir /run/gw; mount --bind /mnt/gw /run/gw; mount --make-private /run/gw; umount -l /mnt/gw")
 	h.Await(t, `test "$(readlink /opt/gw/server)" = /var/lib/standby`)
 	publish("server", "/opt/gw/server", "/var/lib/standby")

@@ -50,7 +50,7 @@ func TestService(t *testing.T) {
 		test -e /dev/fuse || mknod /dev/fuse c 10 229; exec 3<>/dev/fuse
 		mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0,allow_other unanswered /mnt/nfs
 		timeout 60 systemctl start gatesync; exec 3>&-; umount -l /mnt/nfs`)
-	host.Await(t, `gatesync status | grep 'tree site: its directory cannot be used'`)
+	host.Await(t, `COLUMNS=1000 gatesync status | grep 'tree site: its directory cannot be used'`)
 	host.Must(t, `mount --bind /run/disk /opt/disk; mv /etc/away /etc/site`)
 	publish("site", "/etc/site")
 	publish("disk", "/opt/disk")

@@ -15,7 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
-	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/wait"
@@ -79,6 +79,8 @@ type Keeper struct {
 	Dropped *Dropped
 	Work    *work.Board // on which it says how far it is
 	Logger  *slog.Logger
+	// Received returns the part of an arriving blob that is here. It may be nil.
+	Received func(manifest.Digest) float64
 
 	whole   atomic.Uint64            // all content up to this revision is durable here
 	missing atomic.Uint64            // blobs, when it last looked …
@@ -124,9 +126,7 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 		took := time.Since(begun)
 		k.missing.Store(uint64(len(missing)))
 		k.looked.Store(uint64(upTo))
-		left := work.Amount{Items: uint64(len(missing))}
-		left.Bytes = lists.Sum(missing, func(ref manifest.BlobRef) uint64 { return uint64(ref.Size) })
-		work.Left(ctx, left)
+		k.measure(ctx, missing)
 		if !k.reach(ctx, whole) {
 			continue
 		}
@@ -134,12 +134,16 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 			k.nowhere.Store(nil)
 			return
 		}
-		overdue, next := k.overdue(missing, missed)
+		overdue, next := k.overdue(slices.Clone(missing), missed)
 		if len(overdue) == 0 {
 			_ = wait.For(ctx, max(next, keepShare*took))
 			continue
 		}
+		stop := periodic.InBackground(ctx, func(ctx context.Context) {
+			periodic.Every(ctx, max(time.Second, keepShare*took), func() { k.measure(ctx, missing) })
+		})
 		got, full, err := k.bring(ctx, overdue)
+		stop()
 		if got > 0 {
 			k.nowhere.Store(nil)
 			retry.Reset()
@@ -152,6 +156,20 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 		_ = wait.For(ctx, retry.Next())
 		all = true // perhaps it was trimmed
 	}
+}
+
+// measure reports how much of the blobs is still to come, whichever part of this node fetches them.
+func (k *Keeper) measure(ctx context.Context, refs []manifest.BlobRef) {
+	var left work.Amount
+	for _, ref := range refs {
+		if k.Received != nil {
+			ref.Size -= int64(k.Received(ref.Digest) * float64(ref.Size))
+		}
+		if !k.Blobs.Has(ref.Digest) {
+			left.Items, left.Bytes = left.Items+1, left.Bytes+uint64(ref.Size)
+		}
+	}
+	work.Left(ctx, left)
 }
 
 // lacks lists the missing blobs, each once. With all it checks every blob. Otherwise it
@@ -224,15 +242,10 @@ func (k *Keeper) bring(ctx context.Context, refs []manifest.BlobRef) (got int, f
 		if len(batch) == 0 {
 			break
 		}
-		sizes := make(map[manifest.Digest]int64, len(batch))
-		for _, ref := range batch {
-			sizes[ref.Digest] = ref.Size
-		}
 		ferr := k.Fetch(ctx, batch, bases, func(d manifest.Digest, e error) {
 			switch {
 			case e == nil:
 				got++
-				work.Did(ctx, work.Amount{Items: 1, Bytes: uint64(sizes[d])})
 			case errors.Is(e, blob.ErrNoRoom):
 				full[d] = true
 			}

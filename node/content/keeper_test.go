@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/work"
 )
 
 // fakeCluster stands in for all that the keeper uses: the log, the blob store and the other nodes.
@@ -304,4 +305,18 @@ func TestKeeperWithoutRoomNamesNothing(t *testing.T) {
 			t.Errorf("content %d once there is room", k.CompleteTo())
 		}
 	})
+}
+
+func TestProgressCountsPartsOfBlobsAndOtherFetches(t *testing.T) {
+	l, parts := newFakeCluster(), map[manifest.Digest]float64{}
+	k := &Keeper{Blobs: l, Received: func(d manifest.Digest) float64 { return parts[d] }}
+	refs := []manifest.BlobRef{{Digest: manifest.Digest{1}, Size: 100}, {Digest: manifest.Digest{2}, Size: 1000}}
+	ctx, end := new(work.Board).Begin(t.Context(), Fetching, "")
+	defer end()
+	k.measure(ctx, refs)
+	l.here[refs[0].Digest], parts[refs[1].Digest] = true, 0.25
+	k.measure(ctx, refs)
+	if s := work.Of(ctx); s.Done != (work.Amount{Items: 1, Bytes: 350}) || s.Total != (work.Amount{Items: 2, Bytes: 1100}) {
+		t.Errorf("%+v of %+v", s.Done, s.Total)
+	}
 }

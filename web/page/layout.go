@@ -39,7 +39,7 @@ func Templates(markup string) *template.Template {
 		"link": link, "plain": plain, "ago": ago, "verb": verb, "rolloutLevel": rolloutLevel, "heldActions": pathActions,
 		"revision": revisionText, "unix": func(ns int64) time.Time { return time.Unix(0, ns) },
 		"role": diagnosis.RoleName, "revisions": diagnosis.Span,
-		"button": buttonLabel, "heading": diagnosis.Heading, "isConflict": repair.IsConflict, "copies": text.SavedCopies,
+		"button": buttonLabel, "sections": diagnosis.Sections, "isConflict": repair.IsConflict, "copies": text.SavedCopies,
 	}).Parse(layout + markup))
 }
 

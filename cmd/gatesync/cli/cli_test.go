@@ -292,7 +292,7 @@ func TestStatusForPeople(t *testing.T) {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 	var b bytes.Buffer
 	writeStatus(&b, trouble(now), now)
-	golden(t, "status_trouble.txt", b.String())
+	golden(t, "status_trouble.txt", fold(b.String(), screenWidth))
 
 	s := trouble(now)
 	s.Leader, s.Quorum, s.Ready = "n-1", true, true
@@ -303,7 +303,7 @@ func TestStatusForPeople(t *testing.T) {
 	s.CA.Replacing, s.CA.Expires = nil, now.Add(5*365*24*time.Hour)
 	b.Reset()
 	writeStatus(&b, s, now)
-	golden(t, "status_well.txt", b.String())
+	golden(t, "status_well.txt", fold(b.String(), screenWidth))
 
 	s.Trees, s.Node.Role = nil, "witness"
 	b.Reset()

@@ -22,9 +22,7 @@ type diffPrinter struct {
 }
 
 func (a *app) diffPrinter() *diffPrinter {
-	terminal := isTerminal(a.Stdout)
-	plain := a.variable("TERM") == "dumb" || a.variable("NO_COLOR") != ""
-	return &diffPrinter{w: bufio.NewWriter(unescaped(a.Stdout)), terminal: terminal, colours: terminal && !plain}
+	return &diffPrinter{w: bufio.NewWriter(unescaped(a.Stdout)), terminal: isTerminal(a.Stdout), colours: a.colours()}
 }
 
 // likePatch matches names that patch or git would take for their own syntax at the start of a line.

@@ -8,37 +8,44 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/wait"
 )
 
 const (
-	firstLoadTimeout     = 30 * time.Second
-	firstLoadInterval    = 100 * time.Millisecond
-	maxFirstLoadInterval = time.Second
+	firstLoadTimeout  = 30 * time.Second // without progress
+	firstLoadInterval = 100 * time.Millisecond
 )
 
-// finishJoin waits until the service has loaded the cluster's files.
+// finishJoin waits until the daemon has the cluster's files and the gateway has loaded them, as long as the sync advances.
 func (a *app) finishJoin(ctx context.Context, cfg config.Config) error {
-	limited, cancel := context.WithTimeout(ctx, firstLoadTimeout)
+	limited, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for pause := (backoff.Backoff{First: firstLoadInterval, Max: maxFirstLoadInterval}); wait.For(limited, pause.Next()) == nil; {
+	stalled, show := time.AfterFunc(firstLoadTimeout, cancel), a.syncProgress()
+	defer stalled.Stop()
+	for pause := (backoff.Backoff{First: firstLoadInterval, Max: client.ProgressInterval}); wait.For(limited, pause.Next()) == nil; {
 		now, err := a.daemonStatus(limited)
-		loading := func(t config.Tree) bool { return t.Hooks.Apply != "" && !firstLoadEnded(now, t.Name) }
-		if err == nil && !slices.ContainsFunc(cfg.Trees, loading) {
-			return nil
+		if err == nil && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return !firstLoadEnded(now, t) }) {
+			break
+		}
+		if show(slices.DeleteFunc(now.Members, func(m status.MemberStatus) bool { return m.ID != now.Node.ID })...) {
+			stalled.Reset(firstLoadTimeout)
 		}
 	}
-	if ctx.Err() == nil {
+	if show(); ctx.Err() == nil && limited.Err() != nil {
 		fmt.Fprintln(a.Stderr, "warning: the gateway has not loaded the cluster's files yet; see `gatesync status`")
 	}
 	return ctx.Err()
 }
 
 // firstLoadEnded reports whether a tree has loaded the cluster's files, or waiting cannot help.
-func firstLoadEnded(s status.Status, tree string) bool {
-	return slices.ContainsFunc(s.Trees, func(t status.TreeStatus) bool {
-		r := t.Release
-		return t.Name == tree && r != nil && (r.Loaded > 0 || r.Refused != nil || r.Apply != nil && r.Apply.Revision > 0 && !r.Apply.OK)
-	})
+func firstLoadEnded(s status.Status, tree config.Tree) bool {
+	t, _ := lists.Find(s.Trees, func(t status.TreeStatus) bool { return t.Name == tree.Name })
+	r := t.Release
+	if tree.Hooks.Apply == "" {
+		return s.CaughtUp && t.Applied >= s.Revision || r != nil && r.Refused != nil
+	}
+	return r != nil && (r.Loaded > 0 || r.Refused != nil || r.Apply != nil && r.Apply.Revision > 0 && !r.Apply.OK)
 }

@@ -81,6 +81,7 @@ func (a *app) noNode(err error) error {
 func (a *app) client(conn pb.LocalClient) client.Client {
 	c := client.Client{LocalClient: conn, Notice: func(message string) { fmt.Fprintln(a.Stderr, message) }}
 	if !a.json {
+		c.Syncing = a.syncProgress()
 		c.Waiting = func(what string) { fmt.Fprintln(a.Stderr, "still waiting for", what) }
 	}
 	return c

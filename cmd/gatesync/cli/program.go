@@ -50,6 +50,9 @@ func (p Program) Run(ctx context.Context, args []string) int {
 		}
 	}
 	root := a.root()
+	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) { // cobra keeps the functions in a global map for good
+		a.offerValues(root)
+	}
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err != nil && !isSilent(err) {

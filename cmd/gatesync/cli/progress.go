@@ -11,6 +11,9 @@ import (
 	"github.com/vbauerster/mpb/v8/decor"
 
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/node/content"
+	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/web/overview"
 	"github.com/gatesync/gatesync/work"
@@ -151,5 +154,31 @@ func (p *progress) end() {
 	}
 	if p.pool != nil {
 		p.pool.Wait()
+	}
+}
+
+// syncProgress returns a function that shows the sync that will end last, and reports whether that has advanced.
+// On a terminal it redraws one line, which a call without members clears.
+func (a *app) syncProgress() func(...status.MemberStatus) bool {
+	shown, done := "", work.Amount{}
+	return func(members ...status.MemberStatus) bool {
+		line, slowest := "", work.Status{}
+		for _, m := range members {
+			for _, job := range m.Work {
+				if m.Alive && (job.What == content.Fetching || job.What == trees.CatchingUp) && job.SecondsLeft >= slowest.SecondsLeft {
+					line, slowest = text.Printable(m.Name+": "+overview.Job(job)), job
+				}
+			}
+		}
+		advanced := line != "" && slowest.Done != done
+		if isTerminal(a.Stderr) && line != shown {
+			fmt.Fprintf(unescaped(a.Stderr), "\x1b[K%.*s\r", screenWidth-1, line)
+		} else if advanced {
+			fmt.Fprintln(a.textErr(), line)
+		}
+		if shown = line; advanced {
+			done = slowest.Done
+		}
+		return advanced
 	}
 }

@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -85,8 +88,24 @@ func (a *app) showStatus(s status.Status) error {
 	}
 	var b strings.Builder
 	writeStatus(&b, s, time.Now())
-	fmt.Fprint(a.Stdout, a.fromOtherNode(b.String()))
+	columns, _ := strconv.Atoi(a.variable("COLUMNS")) // anything but a number means the default
+	out := fold(escapeControls(a.fromOtherNode(b.String())), max(columns, screenWidth))
+	if a.colours() {
+		out = paintStatus(out)
+	}
+	fmt.Fprint(unescaped(a.Stdout), out)
 	return nil
+}
+
+// paintStatus colours the verdict, the headings and the commands of a status.
+func paintStatus(s string) string {
+	for _, part := range []struct{ pattern, style string }{
+		{`^OK: .*`, "1;32"}, {`^WARNING: .*|(?m)^needs attention:$|^  !`, "1;33"}, {`^PROBLEM: .*|\bNO\b`, "1;31"},
+		{`(?m)^(notes:|MEMBER |TREE |TARGET ).*`, "1"}, {"`.*?`", "36"},
+	} {
+		s = regexp.MustCompile(part.pattern).ReplaceAllString(s, "\x1b["+part.style+"m${0}\x1b[0m")
+	}
+	return s
 }
 
 // watchStatus prints the status until it is interrupted. It goes on when the daemon
@@ -118,16 +137,18 @@ func (a *app) watchStatus(ctx context.Context, on nodeChoice) error {
 
 // writeStatus prints the status for people.
 func writeStatus(w io.Writer, s status.Status, now time.Time) {
-	leader, findings := "none", diagnosis.Diagnose(s, now)
-	if s.Leader != "" {
-		leader = memberNames(s)[s.Leader]
+	if v := overview.Judge(s, nil, now); v.Level == overview.Well {
+		fmt.Fprintf(w, "OK: %s. %s\n\n", v.Title, v.Text)
+	} else {
+		fmt.Fprintf(w, "%s: %s\n\n", strings.ToUpper(string(v.Level)), v.Title)
 	}
+	findings := diagnosis.Diagnose(s, now)
 	head := [][]string{
 		{"node", fmt.Sprintf("%s (%s), %s, up %s", s.Node.Name, s.Node.ID, diagnosis.RoleName(s.Node.Role),
 			text.Duration(now.Sub(s.Node.Started).Round(time.Second)))},
 		{"version", s.Node.Version},
 		{"cluster", s.Cluster},
-		{"leader", leader},
+		{"leader", cmp.Or(memberNames(s)[s.Leader], s.Leader, "none")},
 		{"quorum", quorumLine(s)},
 		{"revision", text.Count(s.Revision)},
 	}
@@ -148,9 +169,8 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 	table(w, head)
 
 	fmt.Fprintln(w)
-	tableOf(w, s.Members, []string{"MEMBER", "ROLE", "ADDRESS", "ALIVE", "APPLIED"}, func(m status.MemberStatus) []string {
-		return memberRow(s, m, now)
-	})
+	members := listOf(s.Members, func(m status.MemberStatus) []string { return memberRow(s, m, now) })
+	narrowTable(w, []string{"MEMBER", "ROLE", "ADDRESS", "ALIVE", "APPLIED"}, members, "ADDRESS")
 	writeChosenNote(w, s.Members)
 	printOptional(w, "%s\n", proxyLine(s))
 
@@ -166,10 +186,10 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 		fmt.Fprintln(w)
 		writeTargets(w, s.Targets, now)
 	}
-	if len(findings) > 0 {
-		fmt.Fprintf(w, "\n%s:\n", strings.ToLower(diagnosis.Heading(findings)))
-		for _, f := range findings {
-			fmt.Fprintf(w, "  ! %s\n", f.Headline())
+	for _, section := range diagnosis.Sections(findings) {
+		fmt.Fprintf(w, "\n%s:\n", strings.ToLower(section.Heading))
+		for _, f := range section.Findings {
+			fmt.Fprintf(w, "  %s %s\n", section.Bullet, f.Headline())
 			for line := range strings.Lines(diagnosis.Explanation(f)) {
 				fmt.Fprintf(w, "    %s\n", strings.TrimSuffix(line, "\n"))
 			}
@@ -188,13 +208,13 @@ func readyLine(s status.Status, findings []status.Finding) string {
 	case s.Ready:
 		for _, t := range s.Trees {
 			if state := diagnosis.TreeState(s, findings, t); state.Label != diagnosis.Current {
-				return fmt.Sprintf("yes (/readyz), load balancers may use this gateway; tree %s: %s", t.Name, state.Label)
+				return fmt.Sprintf("yes (/readyz), this gateway may serve; tree %s: %s", t.Name, state.Label)
 			}
 		}
 		if !s.Quorum {
-			return "yes (/readyz), load balancers may use this gateway; without a quorum it cannot know whether its files are current"
+			return "yes (/readyz), this gateway may serve; without a quorum it cannot know whether its files are current"
 		}
-		return "yes (/readyz), load balancers may use this gateway; its files are current"
+		return "yes (/readyz), this gateway may serve; its files are current"
 	case len(s.Unready) == 0:
 		return ""
 	}
@@ -211,12 +231,12 @@ func writeTrees(w io.Writer, s status.Status) {
 		return
 	}
 	head := []string{"TREE", "FILES", "SIZE", "APPLIED", "HELD", "CONFLICTS", "REJECTED", "BUSY", "PATH"}
-	tableOf(w, s.Trees, head, func(t status.TreeStatus) []string {
+	narrowTable(w, head, listOf(s.Trees, func(t status.TreeStatus) []string {
 		return []string{
 			t.Name, text.Count(t.Files), text.Size(t.Bytes), text.Count(t.Applied),
 			text.Count(t.Held), text.Count(t.Conflicts - t.RoutineCopies), text.Count(t.Rejected), text.Count(t.Busy), text.Path(t.Path),
 		}
-	})
+	}), "PATH")
 	for _, t := range s.Trees {
 		for _, line := range []string{locationLine(t), diagnosis.Operation(t), diagnosis.Gateway(t), diagnosis.Standby(t), directionLine(t)} {
 			if line != "" {

@@ -20,6 +20,8 @@ type Client struct {
 	// Waiting, if it is not nil, is told periodically what a long wait is waiting for.
 	// It is called from another goroutine.
 	Waiting func(what string)
+	// Syncing is set with Waiting. It shows the progress of members, and reports whether there was any. No members clear it.
+	Syncing func(...status.MemberStatus) bool
 }
 
 // Status asks the daemon for its status.

@@ -24,6 +24,9 @@ import (
 // waitReportInterval is how often Client.Waiting is called.
 const waitReportInterval = 10 * time.Second
 
+// ProgressInterval is how often Client.Syncing is called.
+const ProgressInterval = 2 * time.Second
+
 // verdict is the most serious result of a wait. It decides the exit code.
 type verdict int
 
@@ -151,10 +154,19 @@ func (c Client) LimitToPaths(ctx context.Context, req *pb.WaitRequest, tree stri
 // reportWaiting periodically reports what a request is waiting for, until stop is called.
 func (c Client) reportWaiting(ctx context.Context, req *pb.WaitRequest) (stop func()) {
 	return periodic.InBackground(ctx, func(reporting context.Context) {
-		for c.Waiting != nil && wait.For(reporting, waitReportInterval) == nil {
+		if c.Waiting == nil {
+			return
+		}
+		defer c.Syncing()
+		for reported := time.Now(); wait.For(reporting, ProgressInterval) == nil; {
+			if s, err := Status(reporting, c); err == nil && c.Syncing(s.Members...) || time.Since(reported) < waitReportInterval {
+				continue
+			}
 			if what := waitReason(reporting, c, req); reporting.Err() == nil {
+				c.Syncing()
 				c.Waiting(what)
 			}
+			reported = time.Now()
 		}
 	})
 }

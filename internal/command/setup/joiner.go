@@ -14,10 +14,11 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
+// Kinds returns the kinds of gateway that --gateway knows.
+func Kinds() []string { return []string{"wso2", "nginx", "haproxy", "tomcat"} }
+
 // IsKind reports whether --gateway knows a kind of gateway.
-func IsKind(kind string) bool {
-	return slices.Contains([]string{"wso2", "nginx", "haproxy", "tomcat"}, kind)
-}
+func IsKind(kind string) bool { return slices.Contains(Kinds(), kind) }
 
 // HasHooks reports whether a tree has a hook that checks, reloads or watches a gateway.
 func HasHooks(t config.Tree) bool {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/node/status"
 )
@@ -53,13 +54,18 @@ func Diagnose(s status.Status, now time.Time) []Finding {
 	return d.findings
 }
 
-// Heading names a list of findings. The lasting notes of a healthy cluster need no attention.
-func Heading(findings []Finding) string {
-	lasting := []Code{TwoVoters, SavedCopies, ChangeTakenBack}
-	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Severity != Note || !slices.Contains(lasting, f.Code) }) {
-		return "Needs attention"
-	}
-	return "Notes"
+// Section is a list of findings for people.
+type Section struct {
+	Heading, Bullet string
+	Findings        []Finding
+}
+
+// Sections keeps the notes apart from what needs a person. It leaves the note that every pair has to `doctor`.
+func Sections(findings []Finding) []Section {
+	return lists.Filter([]Section{
+		{"Needs attention", "!", lists.Filter(findings, func(f Finding) bool { return f.Severity != Note })},
+		{"Notes", "-", lists.Filter(findings, func(f Finding) bool { return f.Severity == Note && f.Code != TwoVoters })},
+	}, func(s Section) bool { return len(s.Findings) > 0 })
 }
 
 func urgency(s Severity) int { return slices.Index([]Severity{Note, Warning, Problem}, s) }

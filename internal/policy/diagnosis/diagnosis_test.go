@@ -331,11 +331,11 @@ func TestManualListsEveryCode(t *testing.T) {
 }
 
 func TestHealthyPairWarnsOnlyIfBothVote(t *testing.T) {
-	for voters, want := range map[int]string{1: "Notes: note two-voters", 2: "Needs attention: warning two-voters"} {
+	for voters, want := range map[int]string{1: ": note two-voters", 2: "Needs attention: warning two-voters"} {
 		s := healthyStatus()
 		s.Members, s.Voters = s.Members[:2], voters
 		s.Members[1].Votes = voters == 2
-		if f := Diagnose(s, testTime()); len(f) != 1 || fmt.Sprint(Heading(f), ": ", f[0].Severity, " ", f[0].Code) != want {
+		if f := Diagnose(s, testTime()); len(f) != 1 || fmt.Sprint(headings(f), ": ", f[0].Severity, " ", f[0].Code) != want {
 			t.Errorf("%d voters: %+v, want %s", voters, f, want)
 		}
 	}
@@ -345,8 +345,15 @@ func TestTakenBackChangeNeedsAttentionUntilTheNextOne(t *testing.T) {
 	for newest, want := range map[bool]string{true: "Needs attention", false: "Notes"} {
 		s := healthyStatus()
 		s.Trees[0].TakenBack = &status.TakenBack{From: 18, By: 19, Newest: newest}
-		if f := Diagnose(s, testTime()); len(f) != 1 || Heading(f) != want {
+		if f := Diagnose(s, testTime()); len(f) != 1 || headings(f) != want {
 			t.Errorf("newest is %t: %+v, want the heading %q", newest, f, want)
 		}
 	}
+}
+
+func headings(findings []Finding) (all string) {
+	for _, s := range Sections(findings) {
+		all += s.Heading
+	}
+	return all
 }

@@ -24,7 +24,9 @@ func (n Node) command(verb string, args []string) *exec.Cmd {
 
 // Ask runs a command with the node's data directory. The results are those of Run.
 func (n Node) Ask(verb string, args ...string) (stdout, stderr string, code int) {
-	return Run(n.command(verb, args))
+	cmd := n.command(verb, args)
+	cmd.Env = append(cmd.Environ(), "COLUMNS=10000") // tests search the sentences of `status`
+	return Run(cmd)
 }
 
 // Must runs a command like Ask and returns its standard output. It fails the test if the command fails.

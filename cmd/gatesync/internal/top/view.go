@@ -29,7 +29,9 @@ func draw(o *overview.Overview, width int) []line {
 	v.trees()
 	v.lastHour()
 	v.latest()
-	v.findings()
+	for _, section := range diagnosis.Sections(v.Findings()) {
+		v.findings(section)
+	}
 	return v.lines
 }
 
@@ -180,14 +182,10 @@ func (v *view) latest() {
 	}
 }
 
-func (v *view) findings() {
-	findings := v.Findings()
-	if len(findings) == 0 {
-		return
-	}
-	v.head(strings.ToUpper(diagnosis.Heading(findings)))
+func (v *view) findings(section diagnosis.Section) {
+	v.head(strings.ToUpper(section.Heading))
 	level := map[diagnosis.Severity]overview.Level{diagnosis.Problem: overview.Problem, diagnosis.Warning: overview.Warning}
-	for _, f := range findings {
+	for _, f := range section.Findings {
 		lines := wrap("  ", f.Headline(), plain, v.width)
 		if l := level[f.Severity]; l != "" && len(lines[0]) > 0 {
 			lines[0][0] = span{levelSign[l] + " ", levelStyle[l]}
