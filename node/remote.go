@@ -52,7 +52,7 @@ func (s consoleService) Actions(_ context.Context, req *pb.ActionsRequest) (*pb.
 // Doctor implements pb.LocalServer.
 func (s consoleService) Doctor(ctx context.Context, req *pb.DoctorRequest) (*pb.DoctorResponse, error) {
 	if req.GetTrial() {
-		return s.node.trial(ctx), nil
+		return s.node.selfTest(ctx), nil
 	}
 	report, err := checkup.Run(platform.With(ctx, s.node.opts.Host), s.node.settings.current())
 	if err != nil {

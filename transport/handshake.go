@@ -37,10 +37,3 @@ func (d dialer) meet(ctx context.Context, addr string) (Met, *grpc.ClientConn, e
 	})
 	return met, cc, err
 }
-
-// Meet is the former name of Handshake.
-//
-// Deprecated: Use Handshake.
-func Meet(ctx context.Context, addr string, id *Identity, clusterID string, self Instance) (Met, *grpc.ClientConn, error) {
-	return Handshake(ctx, addr, id, clusterID, self)
-}

@@ -166,10 +166,3 @@ func speaker(err error) cluster.NodeID {
 	}
 	return ""
 }
-
-// NewLife is the former name of NewIncarnationGuard.
-//
-// Deprecated: Use NewIncarnationGuard.
-func NewLife(file datadir.NodeFile, atStart raftstore.Peeked, m *members.Members, book *peers.Book) *IncarnationGuard {
-	return NewIncarnationGuard(file, atStart, m, book)
-}

@@ -68,10 +68,3 @@ func (s Succession) Begin(cfg config.Config) (_ Recovered, err error) {
 	}
 	return r.begin(s, blobs.Has)
 }
-
-// RecoverClosed is Succession.Begin with a token and the incarnation of a takeover.
-//
-// Deprecated: Use Succession.Begin.
-func RecoverClosed(cfg config.Config, keep *pb.PutToken, takeover cluster.Incarnation) (Recovered, error) {
-	return Succession{Takeover: takeover, Token: keep}.Begin(cfg)
-}

@@ -26,7 +26,7 @@ func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (p
 	if gateway.OnlyChallenges(changes) {
 		return changes, "", nil
 	}
-	with, why := g.holdsHalf(time.Now(), changes, refused)
+	with, why := g.awaitsKeyPair(time.Now(), changes, refused)
 	if why != "" {
 		return nil, repair.Reason{Cause: repair.HalfPair, Text: why}.String(), nil
 	}

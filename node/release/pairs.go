@@ -87,8 +87,8 @@ func (g *Gate) holdsPairs() bool {
 	return g.cfg.Hooks.SharedWith != "" || g.cfg.Pairs != nil && g.cfg.Pairs()
 }
 
-// holdsHalf says why new edits must wait for the other file of a pair, or returns the refused edits that may go with them.
-func (g *Gate) holdsHalf(now time.Time, changes, refused []manifest.Change) (with []manifest.Change, why string) {
+// awaitsKeyPair says why new edits must wait for the other file of a pair, or returns the refused edits that may go with them.
+func (g *Gate) awaitsKeyPair(now time.Time, changes, refused []manifest.Change) (with []manifest.Change, why string) {
 	view, _ := g.View(g.cfg.Tree)
 	var committed, edited map[string]gateway.Half
 	if g.holdsPairs() {

@@ -96,7 +96,7 @@ func TestHalfAPairWaitsOnItsAuthor(t *testing.T) {
 	log.commit("me", "a.key", oldKey)
 	log.commit("me", "a.crt", oldCert)
 	g, half := New(Config{Log: log, Content: log.open}), []manifest.Change{log.edit("a.key", key)}
-	if _, why := g.holdsHalf(time.Now(), half, nil); why != "" || g.Examines(half) {
+	if _, why := g.awaitsKeyPair(time.Now(), half, nil); why != "" || g.Examines(half) {
 		t.Errorf("a tree without the rule holds half of a pair: %q", why)
 	}
 	g.cfg.Pairs = func() bool { return true }
@@ -115,7 +115,7 @@ func TestHalfAPairWaitsOnItsAuthor(t *testing.T) {
 		{"the next half", gateway.PairTimeout, log.edit("a.crt", cert), nil, 0, true},
 		{"both", gateway.PairTimeout, log.edit("a.crt", cert), half, 1, false},
 	} {
-		with, why := g.holdsHalf(time.Unix(1, 0).Add(c.after), []manifest.Change{c.edit}, c.refused)
+		with, why := g.awaitsKeyPair(time.Unix(1, 0).Add(c.after), []manifest.Change{c.edit}, c.refused)
 		if len(with) != c.with || strings.Contains(why, "no longer matches") != c.waits {
 			t.Errorf("%s: goes with %d edits, waits because %q", c.name, len(with), why)
 		}
@@ -143,7 +143,7 @@ func TestALoneHalfWaitsOnceAcrossRestarts(t *testing.T) {
 	delayed(author)
 	delayed(receiver)
 	author.pairs.opened = time.Now().Add(2 * gateway.PairTimeout)
-	if _, why := author.holdsHalf(author.pairs.opened, []manifest.Change{log.edit("a.key", key)}, nil); why != "" {
+	if _, why := author.awaitsKeyPair(author.pairs.opened, []manifest.Change{log.edit("a.key", key)}, nil); why != "" {
 		t.Errorf("the key waits again after a restart: %s", why)
 	}
 	log.commit("me", "a.key", key)

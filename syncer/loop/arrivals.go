@@ -101,7 +101,7 @@ func (g *deletionGuard) reserve(p manifest.Path) {
 	}
 }
 
-// unused returns the arrivals at some paths that have succeeded no file.
+// unused returns the arrivals at some paths that have replaced no file.
 func (g *deletionGuard) unused(paths iter.Seq[manifest.Path]) iter.Seq2[manifest.Path, arrival] {
 	return func(yield func(manifest.Path, arrival) bool) {
 		for p := range paths {

@@ -20,7 +20,7 @@ type accounts struct {
 	names       access.Names
 	uid, gid    uint32                   // of the daemon
 	root        atomic.Pointer[vfs.Stat] // of the root that was opened last
-	givable     sync.Map                 // localID to bool
+	canChown    sync.Map                 // localID to bool
 	substitutes substitutes
 	troubles    accessTroubles
 }
@@ -126,11 +126,11 @@ func (t *Tree) idFor(root vfs.FS, c access.Class, name manifest.Account) *uint32
 }
 
 func (t *Tree) ifGivable(root vfs.FS, c access.Class, id uint32) *uint32 {
-	can, tried := t.accounts.givable.Load(localID{c, id})
+	can, tried := t.accounts.canChown.Load(localID{c, id})
 	if !tried {
 		var err error
 		if can, err = vfs.GranterOf(root).CanGive(pick(c, vfs.Owner{UID: &id}, vfs.Owner{GID: &id})); err == nil {
-			t.accounts.givable.Store(localID{c, id}, can)
+			t.accounts.canChown.Store(localID{c, id}, can)
 		}
 	}
 	if !can.(bool) {

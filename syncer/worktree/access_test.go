@@ -102,10 +102,10 @@ func TestClosingAPathIsAnEditWhereTheSettingChoosesTheGroup(t *testing.T) {
 
 func TestGroupIsRepairedOnceItCanBeSet(t *testing.T) {
 	a := openAccessTree(t, vfs.Owner{})
-	a.tree.accounts.givable.Store(localID{access.Group, 54321}, false)
+	a.tree.accounts.canChown.Store(localID{access.Group, 54321}, false)
 	e := a.receive("54321")
 	a.must(a.Agree(t.Context(), []loop.Update{{Path: "d", Ancestor: &loop.Ancestor{Entry: e, Revision: 1}}}))
-	a.tree.accounts.givable.Clear()
+	a.tree.accounts.canChown.Clear()
 	for _, want := range []uint32{0o700, 0o750} {
 		if seen, st := a.look("d", e); seen != e || st.Mode != want {
 			t.Fatalf("a look finds %#v with mode %o, want %o", seen, st.Mode, want)

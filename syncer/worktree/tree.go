@@ -225,7 +225,7 @@ func (t *Tree) openRoot() (vfs.FS, error) {
 	root, err := t.cfg.OpenRoot()
 	if err == nil {
 		t.groupWrite.Store(root.Capabilities().GroupWrite)
-		t.accounts.givable.Clear()
+		t.accounts.canChown.Clear()
 		t.noteRoot(root)
 	}
 	return root, err

@@ -18,18 +18,18 @@ import (
 )
 
 const (
-	// trialStartTimeout is how long a trial waits for a tree to open and to take in its files.
-	trialStartTimeout = 20 * time.Second
-	// trialLogTimeout is how long it waits for the cluster, which may be stopped.
-	trialLogTimeout = 5 * time.Second
-	trialInterval   = 50 * time.Millisecond
+	// selfTestStartTimeout is how long a self-test waits for a tree to open and to take in its files.
+	selfTestStartTimeout = 20 * time.Second
+	// selfTestLogTimeout is how long it waits for the cluster, which may be stopped.
+	selfTestLogTimeout = 5 * time.Second
+	selfTestInterval   = 50 * time.Millisecond
 )
 
-// errUntried means that a trial has no result.
+// errUntried means that a self-test has no result.
 var errUntried = errors.New("it could not be tried yet")
 
-// trial tries a write and the check in each tree, with the daemon's rights. It commits nothing.
-func (n *servers) trial(ctx context.Context) *pb.DoctorResponse {
+// selfTest tries a write and the check in each tree, with the daemon's rights. It commits nothing.
+func (n *servers) selfTest(ctx context.Context) *pb.DoctorResponse {
 	wanted := n.trees.Wanted()
 	results := await.All(wanted, func(t config.Tree) error { return n.tryTree(ctx, t.Name) })
 	res := &pb.DoctorResponse{}
@@ -45,7 +45,7 @@ func (n *servers) trial(ctx context.Context) *pb.DoctorResponse {
 }
 
 func (n *servers) tryTree(ctx context.Context, name string) error {
-	starting, cancel := context.WithTimeout(ctx, trialStartTimeout)
+	starting, cancel := context.WithTimeout(ctx, selfTestStartTimeout)
 	defer cancel()
 	t, err := n.trees.Await(starting, name)
 	if err != nil {
@@ -83,7 +83,7 @@ func (n *servers) tryTree(ctx context.Context, name string) error {
 }
 
 func (n *servers) awaitLog(ctx context.Context) error {
-	return await.PollWithin(ctx, trialLogTimeout, trialInterval, n.members.LogRead)
+	return await.PollWithin(ctx, selfTestLogTimeout, selfTestInterval, n.members.LogRead)
 }
 
 // isEmpty reports whether the cluster has no file of a tree.

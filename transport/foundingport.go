@@ -19,13 +19,13 @@ import (
 	"github.com/gatesync/gatesync/internal/platform"
 )
 
-// protoStandby is the protocol between nodes that belong to no cluster yet: one question and one answer.
-const protoStandby = "gatesync-standby/1"
+// protoFounding is the protocol between nodes that belong to no cluster yet: one question and one answer.
+const protoFounding = "gatesync-standby/1"
 
 const (
-	standbyTimeout    = 3 * time.Second // for a whole exchange
-	maxStandbyMessage = 4096
-	maxStandbyConns   = 128
+	standbyTimeout     = 3 * time.Second // for a whole exchange
+	maxFoundingMessage = 4096
+	maxFoundingConns   = 128
 )
 
 // ErrOtherSecret means that a node without a cluster has not proved the caller's secret.
@@ -41,7 +41,7 @@ func (s Secret) StandbyKey() ([]byte, error) {
 	return v.MemberKey, err
 }
 
-// StandbyConfig holds the settings of a Standby. The functions may be called concurrently.
+// StandbyConfig holds the settings of a FoundingPort. The functions may be called concurrently.
 type StandbyConfig struct {
 	Listen string
 	Key    []byte                       // both ends prove that they have it; it may be empty
@@ -53,8 +53,13 @@ type StandbyConfig struct {
 	Host platform.Host
 }
 
-// Standby is the port of a node that belongs to no cluster yet. To members and joiners it looks
+// FoundingPort is the port of a node that belongs to no cluster yet. To members and joiners it looks
 // like a node that is down.
+type FoundingPort = Standby
+
+// Standby is the former name of FoundingPort. Released signatures contain it, so it stays the defined type.
+//
+// Deprecated: Use FoundingPort.
 type Standby struct {
 	cfg      StandbyConfig
 	listener net.Listener
@@ -62,7 +67,7 @@ type Standby struct {
 }
 
 // ListenStandby opens the port. The caller must call Run, which closes it.
-func ListenStandby(cfg StandbyConfig) (*Standby, error) {
+func ListenStandby(cfg StandbyConfig) (*FoundingPort, error) {
 	certPEM, keyPEM, err := NewCA("none") // TLS needs a certificate, but only the key of cfg is a proof
 	if err != nil {
 		return nil, err
@@ -75,18 +80,18 @@ func ListenStandby(cfg StandbyConfig) (*Standby, error) {
 	if err != nil {
 		return nil, config.ListenError("--listen", cfg.Listen, err)
 	}
-	return &Standby{cfg: cfg, listener: l, cert: cert}, nil
+	return &FoundingPort{cfg: cfg, listener: l, cert: cert}, nil
 }
 
 // Run answers until ctx ends. It returns when the port and all connections are closed.
-func (s *Standby) Run(ctx context.Context) {
+func (s *FoundingPort) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
 		<-ctx.Done()
 		_ = s.listener.Close()
 	})
-	open := &connset.Set{Max: maxStandbyConns}
+	open := &connset.Set{Max: maxFoundingConns}
 	pause := func(error) time.Duration { return 100 * time.Millisecond }
 	_ = open.Accept(ctx, s.listener, pause, func(raw net.Conn) { // only the end of ctx closes the listener
 		wg.Go(func() {
@@ -100,13 +105,13 @@ func (s *Standby) Run(ctx context.Context) {
 	})
 }
 
-func (s *Standby) serve(ctx context.Context, raw net.Conn) error {
+func (s *FoundingPort) serve(ctx context.Context, raw net.Conn) error {
 	conf := &tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{s.cert}, NextProtos: []string{protoStandby},
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{s.cert}, NextProtos: []string{protoFounding},
 		SessionTicketsDisabled: true,
 	}
 	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if slices.Contains(hello.SupportedProtos, protoStandby) {
+		if slices.Contains(hello.SupportedProtos, protoFounding) {
 			return nil, nil // conf
 		}
 		if slices.Contains(hello.SupportedProtos, protoGRPC) || slices.Contains(hello.SupportedProtos, protoRaft) {
@@ -119,7 +124,7 @@ func (s *Standby) serve(ctx context.Context, raw net.Conn) error {
 	if err := c.HandshakeContext(ctx); err != nil {
 		return err
 	}
-	m, err := readStandbyMessage(c)
+	m, err := readFoundingMessage(c)
 	if err != nil {
 		return err
 	}
@@ -147,7 +152,7 @@ func AskStandby(ctx context.Context, addr string, key, question []byte) (answer 
 	}
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
-	conf := clientConfig(protoStandby)
+	conf := clientConfig(protoFounding)
 	conf.NextProtos = append(conf.NextProtos, protoJoin)
 	c := tls.Client(raw, conf)
 	if err := c.HandshakeContext(ctx); err != nil {
@@ -157,13 +162,13 @@ func AskStandby(ctx context.Context, addr string, key, question []byte) (answer 
 	case protoJoin:
 		_, _ = readGreeting(c) // so that the member finishes its handshake, and logs no failure
 		return nil, true, nil
-	case protoStandby:
+	case protoFounding:
 	default:
 		return nil, false, &NotGatesyncError{Addr: addr, Err: errors.New("it speaks TLS, but not our protocol")}
 	}
 	var m provenMessage
 	if err = writeProven(c, key, "question", question); err == nil {
-		m, err = readStandbyMessage(c)
+		m, err = readFoundingMessage(c)
 	}
 	if err == nil {
 		err = m.verify(c, key, "answer")
@@ -197,8 +202,8 @@ func writeProven(c *tls.Conn, key []byte, direction string, body []byte) error {
 	return json.NewEncoder(c).Encode(provenMessage{Body: body, MAC: sum})
 }
 
-func readStandbyMessage(c *tls.Conn) (m provenMessage, err error) {
-	err = json.NewDecoder(io.LimitReader(c, maxStandbyMessage)).Decode(&m)
+func readFoundingMessage(c *tls.Conn) (m provenMessage, err error) {
+	err = json.NewDecoder(io.LimitReader(c, maxFoundingMessage)).Decode(&m)
 	return m, err
 }
 
