@@ -29,7 +29,7 @@ func (n *storage) joinerListing(tree string, after manifest.Path) *pb.TreeListin
 	if !known {
 		return nil
 	}
-	listing, rules := listFiles(view.Manifest, after, maxListing), lists.OfTree(n.report.CommonRules(), tree)
+	listing, rules := listFiles(view.Manifest, after, maxListing), lists.OfTree(n.own.CommonRules(), tree)
 	listing.Preset, listing.Ignore = rules.GetPreset(), rules.GetIgnore()
 	return listing
 }

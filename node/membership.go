@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/observer"
 	"github.com/gatesync/gatesync/node/peers"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // membership has the parts that know the other nodes, and keep this one among them.
@@ -34,8 +35,8 @@ func (n *membership) open() {
 	n.wireObservers()
 	n.drain = api.NewDrain()
 	n.peers = peers.New(peers.Config{
-		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, State: n.report.Hello, Started: n.started,
-		Logger: n.logger, Zone: n.cfg.Zone,
+		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, Started: n.started,
+		State: func(ctx context.Context) *pb.NodeState { return n.own.Hello(ctx) }, Logger: n.logger, Zone: n.cfg.Zone,
 		Topology: n.topology, LogUnread: n.members.Uncertain, Reached: n.instances.Reached, Back: n.trees.PeerBack,
 		DemotedToObserver: n.ownRole.DemotedElsewhere,
 	})
@@ -58,7 +59,7 @@ func (n *membership) start(s *stages) {
 	s.run("divergence", time.Second, n.divergence.Run).flushes()
 	s.run("lineage", time.Second, n.lineage.Run).flushes()
 	s.run("following", time.Second, n.following.Run).flushes()
-	s.run("seen", time.Second, func(ctx context.Context) error { return n.seen.Run(ctx, n.report.SeenNow) }).flushes() // it writes a last file
+	s.run("seen", time.Second, func(ctx context.Context) error { return n.seen.Run(ctx, n.own.SeenNow) }).flushes() // it writes a last file
 	if len(n.cfg.Seeds) > 0 {
 		s.run("seeds", time.Second, (&peers.Seeds{Addresses: n.cfg.Seeds, Dial: n.server, Peers: n.peers, Logger: n.logger}).Run)
 	}
@@ -72,7 +73,7 @@ func (n *membership) start(s *stages) {
 		Logger: n.logger}).Run)
 	s.run("upgrade", time.Second, (&leader.FormatUpgrade{Self: n.file.Node, Log: n.clusterLog(), Logger: n.logger}).Run)
 	s.run("certificate", time.Second, n.renewer().Run).flushes()
-	s.run("CA", time.Second, (&leader.CARotation{Self: n.file.Node, Log: n.clusterLog(), Certs: n.report.Certificates, Logger: n.logger}).Run)
+	s.run("CA", time.Second, (&leader.CARotation{Self: n.file.Node, Log: n.clusterLog(), Certs: n.own.Certificates, Logger: n.logger}).Run)
 	if n.opts.Visit {
 		return
 	}

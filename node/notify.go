@@ -26,7 +26,7 @@ func (n *servers) wireNotifier() {
 	n.notifier.ServeMembers(n.server.GRPC())
 }
 
-func (n *process) notifyView(ctx context.Context) notify.View {
+func (n *servers) notifyView(ctx context.Context) notify.View {
 	s := n.report.Diagnosed(ctx)
 	v := notify.View{Cluster: s.Cluster, Name: s.Node.Name, Removed: s.Node.Role == diagnosis.RoleRemoved, Findings: s.Findings}
 	for _, m := range s.Members {

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/node/report"
+	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/wait"
@@ -74,12 +76,23 @@ type process struct {
 	closers  []func() error // of the open parts, in the order of their opening
 	renew    wait.Signal    // asks for new certificates
 	trees    *trees.Set     // the supervisors fill it
-	report   *report.Report // the servers fill it; nothing calls it before Run
+	own      ownState       // nil until all groups are open
+}
+
+// ownState is all that an earlier group may ask of the later ones. It is no snapshot, because `wait` needs a
+// heartbeat that is newer than its question.
+type ownState interface {
+	Hello(ctx context.Context) *pb.NodeState
+	ShareNonces() map[cluster.NodeID]string
+	CommonRules() []*pb.TreeRules
+	SeenNow() (datadir.SeenFile, map[cluster.NodeID]bool)
+	Certificates() []leader.CAMember
+	PushedTo() []*pb.TargetState
 }
 
 // Open locks a data directory and builds its node. Nothing runs before Run.
 func Open(cfg config.Config, o Options) (*Node, error) {
-	p := &process{cfg: cfg, opts: o, logger: deduplicate(loggerOf(o)), started: time.Now(), renew: wait.NewSignal(), report: &report.Report{}}
+	p := &process{cfg: cfg, opts: o, logger: deduplicate(loggerOf(o)), started: time.Now(), renew: wait.NewSignal()}
 	n := &Node{}
 	n.replication = &replication{membership: &membership{storage: &storage{process: p, dir: datadir.Dir(cfg.DataDir)}}}
 	if err := n.open(); err != nil {

@@ -73,7 +73,7 @@ func (n *storage) followRules(ctx context.Context) error {
 
 // joinerRules returns the rules that a joiner copies into its settings.
 func (n *storage) joinerRules() []*pb.TreeRules {
-	common, cfg := n.report.CommonRules(), n.settings.current()
+	common, cfg := n.own.CommonRules(), n.settings.current()
 	for i, r := range common {
 		var own rules.Set
 		for _, t := range cfg.Trees {

@@ -30,6 +30,7 @@ import (
 // servers has the parts that answer commands, members, browsers and load balancers.
 type servers struct {
 	*replication
+	report   *report.Report
 	history  *ready.History // what leaders have said was committed
 	notifier *notify.Notifier
 	router   *remote.Router
@@ -42,7 +43,8 @@ type servers struct {
 
 func (n *servers) open() error {
 	n.history = ready.NewHistory(n.started)
-	n.fillReport()
+	n.report = n.newReport()
+	n.own = n.report
 	n.lineage.Open(lineage.Node{
 		Settings: n.cfg, File: n.file, AtStart: n.began, Instance: n.instance, Visit: n.opts.Visit, Host: n.opts.Host, Record: n.record,
 		Log: n.log, Server: n.server, Instances: n.instances, Members: n.members, Book: n.book, Peers: n.peers, Outsiders: &n.otherClusters,
@@ -79,9 +81,8 @@ func (n *servers) start(s *stages) {
 	}
 }
 
-// fillReport gives the report all parts.
-func (n *servers) fillReport() {
-	*n.report = report.Report{
+func (n *servers) newReport() *report.Report {
+	return &report.Report{
 		Version: n.opts.Version, Started: n.started, Visit: n.opts.Visit, DryRun: n.opts.DryRun, Config: n.cfg,
 		Settings: n.settings.current, Work: &n.work,
 		File: n.file, Record: n.record, Presence: n.presence, Loops: &n.loops,

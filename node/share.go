@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/share"
 )
 
@@ -12,8 +13,9 @@ func (n *storage) useShare() {
 		return
 	}
 	n.share = share.New(share.Config{
-		Path: n.cfg.Share, Cluster: n.file.Cluster, Self: n.file.Node, MemberNonces: n.report.ShareNonces, Logger: n.logger,
-		CheckApart: func(real string) error { return n.apart.CheckShare(n.cfg.Share, real) },
+		Path: n.cfg.Share, Cluster: n.file.Cluster, Self: n.file.Node, Logger: n.logger,
+		MemberNonces: func() map[cluster.NodeID]string { return n.own.ShareNonces() },
+		CheckApart:   func(real string) error { return n.apart.CheckShare(n.cfg.Share, real) },
 	})
 	n.push.UseShare(n.share)
 }

@@ -37,7 +37,7 @@ func (n *replication) newUpkeep() *target.Upkeep {
 
 // treeRules returns the ignore rules that most members have, also for trees that this node lacks.
 func (n *replication) treeRules() map[string]cluster.Rules {
-	reported, all := n.report.CommonRules(), map[string]cluster.Rules{}
+	reported, all := n.own.CommonRules(), map[string]cluster.Rules{}
 	for _, t := range n.log.Trees() {
 		r := rules.Updated(rules.Of(n.log.Rules(), t.Name), lists.OfTree(reported, t.Name)) // the reports may be older than the log
 		all[t.Name] = cluster.Rules{Preset: r.GetPreset(), Ignore: r.GetIgnore()}
@@ -63,6 +63,6 @@ func (n *replication) openOrFetch(ctx context.Context, ref manifest.BlobRef) (io
 // pushers makes the duty that names the pushers of the targets.
 func (n *membership) pushers() *leader.TargetPushers {
 	return &leader.TargetPushers{
-		Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Own: n.report.PushedTo, Visit: n.opts.Visit, Logger: n.logger, Now: time.Now,
+		Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Own: n.own.PushedTo, Visit: n.opts.Visit, Logger: n.logger, Now: time.Now,
 	}
 }
