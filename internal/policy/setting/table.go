@@ -27,7 +27,7 @@ func NodeKeys() []Key {
 			"content](design/mounts.md#a-mount-as-a-carrier)."},
 		{"ssh", Restart, "", "the command that this node uses to reach [targets](restricted.md#targets) over ssh."},
 		{"ssh_targets", Restart, "", "the targets that this node may push to over ssh. `targets add` extends the list. Append " +
-			"`#PROGRAM` if the remote program is not `gatesync`. A missing key is filled with the cluster's targets at the next start."},
+			"`#PROGRAM` if the remote program is not `gatesync`. An upgraded node begins with the cluster's targets."},
 		{"limit", Live, "", "the maximum total rate at which this node sends content to other nodes and with `push`. The minimum is 100" +
 			" KB/s. Small files are sent first."},
 		{"log.level", Live, "", "`debug`, `info`, `warn` or `error`. The daemon logs to standard error."},
@@ -41,8 +41,8 @@ func NodeKeys() []Key {
 			"copy (`gatesync conflicts`). `report` lists the edit in `status` and `held`, and leaves it in place until another node " +
 			"changes the file."},
 		{"guard.max_delete.count", Live, "", "deletions are [held](guarantees.md#nosurprisedelete) if they lose more files than this " +
-			"within a minute, and more than the percentage. The value 20 does not override the cluster's rule, which is 4 for new nginx and" +
-			" HAProxy trees."},
+			"within a minute, and more than the percentage. 20 here means the cluster's rule, which is 4 for new nginx and" +
+			" HAProxy trees. `gatesync rules set` can choose any count."},
 		{"guard.max_delete.percent", Live, "", "that percentage of the tree."},
 		{"voters", Live, "", "the number of voters: 1, 3, 5 or 7. The cluster promotes members automatically and keeps the number odd."},
 		{"members_max", Live, "", "the number of living members that take part in Raft. Further nodes are " +

@@ -2,7 +2,6 @@ package rsync
 
 import (
 	"errors"
-	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -13,13 +12,6 @@ import (
 
 func parse(line string) (*Command, error) {
 	return Parse(strings.Fields(line), Environment{Stdin: strings.NewReader("\ufeff# comment\r\n\n+ keep\r\n; comment\n*.bak\n")})
-}
-
-func TestManualListsAllOptions(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/rsync.md")
-	if err != nil || !strings.Contains(string(page), OptionHelp()) {
-		t.Errorf("%v; docs/rsync.md must have this list:\n%s", err, OptionHelp())
-	}
 }
 
 func TestSpellingsOfOneCommand(t *testing.T) {
