@@ -41,6 +41,11 @@ func TestService(t *testing.T) {
 	host.Must(t, `systemctl restart gatesync; systemctl reload gatesync; gatesync members
 		systemctl show -p StatusText gatesync | grep running; test "$(systemctl show --value -p NRestarts gatesync)" = 0`)
 
+	t.Log("up restarts it for another build of the same version, and only then")
+	host.Must(t, `pid() { systemctl show --value -p MainPID gatesync; }
+		before=$(pid); gatesync up --service; test "$(pid)" = "$before"
+		cp /usr/bin/gatesync build; install build /usr/bin/gatesync; gatesync up --service; test "$(pid)" != "$before"`)
+
 	t.Log("it is restarted after the watchdog's signal")
 	host.Must(t, `systemctl kill --signal=ABRT gatesync`)
 	host.Await(t, `test "$(systemctl show --value -p NRestarts gatesync)" = 1; gatesync members`)

@@ -134,12 +134,22 @@ func RunsWith(ctx context.Context, l Layout) bool {
 	return Enabled(ctx)
 }
 
-// Enabled reports whether the service runs with its present unit files, and starts at boot.
+// Enabled reports whether the service runs with its present program and unit files, and starts at boot.
 func Enabled(ctx context.Context) bool {
 	out, err := Systemctl(ctx, "show", "--property=ActiveState", "--property=UnitFileState", "--property=NeedDaemonReload", Unit)
 	state := strings.Fields(out)
 	slices.Sort(state)
-	return err == nil && strings.Join(state, " ") == "ActiveState=active NeedDaemonReload=no UnitFileState=enabled"
+	return err == nil && strings.Join(state, " ") == "ActiveState=active NeedDaemonReload=no UnitFileState=enabled" && !programReplaced(ctx)
+}
+
+// programReplaced reports whether the daemon's program was replaced after its start. Two builds may have the same version.
+func programReplaced(ctx context.Context) bool {
+	pid, err := Systemctl(ctx, "show", "--value", "--property=MainPID", Unit)
+	if err != nil {
+		return false
+	}
+	program, err := os.Readlink(filepath.Join("/proc", strings.TrimSpace(pid), "exe"))
+	return err == nil && strings.HasSuffix(program, " (deleted)")
 }
 
 // Install writes the drop-in for l, enables the service, and starts or restarts it.
