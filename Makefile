@@ -40,7 +40,7 @@ FIRST       := ThreeEmptyNodes|WritersOnAllNodes|SameFileOnTwoNodes|KilledAtRand
                QuorumLost|RecoverAfterALostMajority|BackupAndRestoreCluster|DamagedLog|MembersByHand|TwoGatewaysAndAWitness|$\
                Tree15|RootGoneForAWhile|Approve|WrongTokens|OddEntries|LocalAPIIsLinearizable|PushMeetsWhatWasMadeThere
 # `make test-core` runs these tests of ./integration, ./integration/nfs and $(ALSO). `make test-rest` skips them.
-CORE        := UpgradeFromTheRelease$$|^TestTreeDriver$$|^TestRsync(Differential|EdgeCases|KeepsTheGuards)$$
+CORE        := UpgradeFromTheRelease$$|^TestTreeDriver$$|^TestRsyncDifferential$$|^TestRsyncEdgeCases$$|^TestRsyncKeepsTheGuards$$
 CORE_NFS    := StandbyWhenTheServerIsLost$$
 CORE_ALSO   := ^TestNginx$$|TheVoterOfTwoIsRebuilt$$
 # The tests of the command line that add, change and remove trees.
@@ -67,7 +67,7 @@ CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/(
 .PHONY: build packages image demo docs screenshots proto tools clean bench bench-smoke bench-nfs
 .PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-kubernetes cover
 .PHONY: fuzz soak soak-steps soak-sim soak-virtual soak-fuzz soak-churn soak-procs soak-tree
-.PHONY: check tidy fmt vet staticcheck golangci lint actionlint apidiff proto-check vuln reproducible
+.PHONY: check tidy fmt vet staticcheck golangci lint test-names actionlint apidiff proto-check vuln reproducible
 
 build: ## one static binary: bin/gatesync
 	$(GOBUILD) -o $(PROGRAM) ./cmd/gatesync
@@ -206,7 +206,7 @@ bench-nfs: ## the figures of a shared mount, in a guest kernel; GATESYNC_LONG=1 
 	GATESYNC_NFS_MUST=1 go test -v -count=1 -timeout 30m -run '^$$' -bench . $(TESTFLAGS) ./integration/nfs
 
 check: VULN_DATABASE = optional
-check: tidy fmt vet staticcheck golangci lint actionlint apidiff proto-check reproducible vuln ## all checks of the source
+check: tidy fmt vet staticcheck golangci lint test-names actionlint apidiff proto-check reproducible vuln ## all checks of the source
 
 tidy:
 	go mod tidy -diff
@@ -233,6 +233,19 @@ golangci: $(GOLANGCI) ## dropped errors, error wrapping and long lines, in the c
 
 lint: ## the house rules: layers, doc.go, length of files
 	go -C tools run ./lint $(CURDIR)
+
+test-names: ## each name in the lists of tests matches a test
+	@tools/testnames '$(FIRST)|$(CORE)|$(SCENARIOS)|Unattended_Churn$$|Soak$$' integration
+	@tools/testnames '$(CORE_NFS)' integration/nfs
+	@tools/testnames '$(CORE_ALSO)' integration/gateways integration/guides
+	@tools/testnames '$(CLI_TREES)' cmd/gatesync/cli
+	@tools/testnames '$(NEXT)' 'raftstore/**'
+	@tools/testnames 'Scripts|Seeds' integration/virtual
+	@tools/testnames Simulated integration/sim
+	@tools/testnames AllHistories node/internal/lineage
+	@tools/testnames Hostile node
+	@tools/testnames 'PowerCut|StepFails' syncer blob raftstore
+	@tools/testnames InABrowser web/page integration
 
 actionlint: $(ACTIONLINT) ## the GitHub workflows, and their scripts if shellcheck is installed
 	$(ACTIONLINT) .github/workflows/*.yml
