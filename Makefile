@@ -64,7 +64,7 @@ COORDINATING = $(shell go list ./... | grep -E '^$(MODULE)/($(COORDINATE))$$')
 # For the same reason, only the scripts of the virtual cluster run under it.
 CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL)|$(COORDINATE)|cmd/gatesync/cli|integration/virtual)$$')
 
-.PHONY: build packages image demo docs screenshots proto tools clean bench bench-smoke bench-nfs
+.PHONY: build packages image image-nginx demo docs screenshots proto tools clean bench bench-smoke bench-nfs
 .PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-kubernetes cover
 .PHONY: fuzz soak soak-steps soak-sim soak-virtual soak-fuzz soak-churn soak-procs soak-tree
 .PHONY: check tidy fmt vet staticcheck golangci lint test-names actionlint apidiff proto-check vuln reproducible
@@ -80,6 +80,9 @@ ENGINE      ?= $(or $(shell docker info >/dev/null 2>&1 && echo docker),podman)
 image: build ## a container image, with docker or podman
 	sh dist/container/image-root.sh bin
 	$(ENGINE) build -t gatesync -t gatesync:$$(cat VERSION) -f dist/container/Dockerfile bin
+
+image-nginx: build ## nginx with gatesync, for the examples of Compose and Kubernetes; NGINX=image chooses the nginx
+	$(ENGINE) build -t gatesync-nginx:$$(cat VERSION) $(if $(NGINX),--build-arg NGINX=$(NGINX)) -f dist/container/Dockerfile.nginx bin
 
 demo: build ## three nodes on this machine with real files
 	bin/gatesync demo

@@ -1,5 +1,5 @@
 # nginx gateways with one configuration, each with gatesync as a sidecar. Needs Kubernetes 1.29
-# or later, and the image from `make image`. docs/kubernetes.md explains it.
+# or later, and the image from `make image-nginx`. docs/kubernetes.md explains it.
 #
 #   kubectl create secret generic gatesync --from-literal=secret="$(gatesync secret new)"
 #   kubectl apply -f kubernetes.yaml
@@ -53,6 +53,7 @@ spec:
       labels: {app: gateway}
     spec:
       automountServiceAccountToken: false
+      shareProcessNamespace: true # gatesync signals nginx, and watches its workers
       # Time for nginx to finish its requests, and then for gatesync to leave the cluster.
       terminationGracePeriodSeconds: 120
       affinity:
@@ -73,12 +74,20 @@ spec:
       initContainers:
         # A new cluster begins with the files of the gateway's image. In an existing one they are replaced.
         - name: first-files
-          image: nginx:1.28-alpine
-          command: [sh, -c, '[ -n "$(ls -A /tree)" ] || cp -R /etc/nginx/conf.d/. /tree']
+          image: gatesync-nginx:1.0.0
+          command:
+            - sh
+            - -ec
+            - |
+              if [ -d /node/conf ]; then
+                echo "This volume was made by the manifest of 0.4.0 or earlier: see docs/compatibility.md#from-040" >&2
+                exit 1
+              fi
+              [ -d /node/nginx ] || { rm -rf /node/new; cp -a /etc/nginx /node/new; mv /node/new /node/nginx; }
           volumeMounts:
-            - {name: node, mountPath: /tree, subPath: conf}
+            - {name: node, mountPath: /node}
         - name: gatesync
-          image: gatesync:1.0.0
+          image: gatesync-nginx:1.0.0
           restartPolicy: Always # a sidecar starts before nginx, and stops after it
           env:
             - name: POD
@@ -89,8 +98,9 @@ spec:
             # The list stays the same for any number of replicas.
             - {name: GATESYNC_JOIN, value: "gateway-0.gateway-nodes,gateway-1.gateway-nodes,gateway-2.gateway-nodes"}
             - {name: GATESYNC_ADVERTISE, value: "$(POD).gateway-nodes:7946"}
-            - {name: GATESYNC_SECRET_FILE, value: /run/gatesync/secret}
-            - {name: GATESYNC_TREE, value: "conf=/etc/nginx/conf.d,preset=nginx"}
+            - {name: GATESYNC_SECRET_FILE, value: /etc/gatesync/secret}
+            # Checks each change with nginx -t, reloads nginx, and asks its sites.
+            - {name: GATESYNC_GATEWAY, value: nginx}
             - {name: GATESYNC_HTTP, value: "0.0.0.0:7947"}
             - {name: GATESYNC_CLUSTER_WINS, value: "true"}
             - {name: GATESYNC_LEAVE_ON_STOP, value: "true"}
@@ -120,27 +130,29 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-              add: [CHOWN, DAC_OVERRIDE, FOWNER] # Pod Security's baseline allows these
+              add: [CHOWN, DAC_OVERRIDE, FOWNER, NET_BIND_SERVICE] # Pod Security's baseline allows these
           volumeMounts:
             - {name: node, mountPath: /var/lib/gatesync, subPath: data}
-            - {name: node, mountPath: /etc/nginx/conf.d, subPath: conf}
-            - {name: secret, mountPath: /run/gatesync, readOnly: true}
+            - {name: node, mountPath: /etc/nginx, subPath: nginx}
+            - {name: scratch, mountPath: /run, subPath: run} # nginx's pid file
+            - {name: scratch, mountPath: /var/cache/nginx, subPath: cache} # nginx -t makes directories there
+            - {name: scratch, mountPath: /var/log/nginx, subPath: log} # and opens the logs
+            - {name: secret, mountPath: /etc/gatesync, readOnly: true}
       containers:
         - name: nginx
-          image: nginx:1.28-alpine
+          image: gatesync-nginx:1.0.0
           ports:
             - {name: http, containerPort: 80}
-          # nginx reads its configuration when it is told to, so this tells it after each change.
+          # An edit that the check has refused is still on this volume, and must not keep nginx from starting.
+          # SIGQUIT lets nginx finish its requests.
           command:
             - sh
             - -c
             - |
-              while sleep 1; do
-                now=$(ls -lR --full-time /etc/nginx/conf.d)
-                [ "$now" = "$last" ] || nginx -s reload
-                last=$now
-              done &
-              exec nginx -g 'daemon off;'
+              nginx -t -q || gatesync restore
+              nginx -g 'daemon off;' &
+              trap 'kill -QUIT $!; wait $!; exit $?' TERM
+              wait $!
           # The Service needs a moment to stop sending requests. The first pod stops last, so that it
           # keeps the last vote when all pods stop, and any number of pods can start again.
           lifecycle:
@@ -148,8 +160,12 @@ spec:
               exec:
                 command: [sh, -c, 'case $HOSTNAME in *-0) sleep 35 ;; *) sleep 5 ;; esac']
           volumeMounts:
-            - {name: node, mountPath: /etc/nginx/conf.d, subPath: conf}
+            - {name: node, mountPath: /etc/nginx, subPath: nginx}
+            - {name: node, mountPath: /var/lib/gatesync, subPath: data} # the daemon's socket
+            - {name: scratch, mountPath: /run, subPath: run}
       volumes:
+        - name: scratch
+          emptyDir: {}
         - name: secret
           secret: {secretName: gatesync, defaultMode: 0400}
   volumeClaimTemplates:

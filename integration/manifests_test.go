@@ -25,8 +25,10 @@ type kubeObject struct {
 		Policy          string `yaml:"podManagementPolicy"`
 		Template        struct {
 			Spec struct {
-				Init     []kubeContainer `yaml:"initContainers"`
-				Affinity map[string]yaml.Node
+				Init       []kubeContainer `yaml:"initContainers"`
+				Containers []kubeContainer
+				SharePIDs  bool `yaml:"shareProcessNamespace"`
+				Affinity   map[string]yaml.Node
 			}
 		}
 	}
@@ -34,16 +36,23 @@ type kubeObject struct {
 
 type kubeContainer struct {
 	Name, Image string
-	Restart     string `yaml:"restartPolicy"`
-	Env         []struct{ Name, Value string }
-	Mounts      []kubeMount `yaml:"volumeMounts"`
-	Startup     kubeProbe   `yaml:"startupProbe"`
-	Readiness   kubeProbe   `yaml:"readinessProbe"`
-	Liveness    kubeProbe   `yaml:"livenessProbe"`
+	Command     []string
+	Security    struct {
+		ReadOnly     bool `yaml:"readOnlyRootFilesystem"`
+		Capabilities struct{ Add, Drop []string }
+	} `yaml:"securityContext"`
+	Restart   string `yaml:"restartPolicy"`
+	Env       []struct{ Name, Value string }
+	Mounts    []kubeMount `yaml:"volumeMounts"`
+	Startup   kubeProbe   `yaml:"startupProbe"`
+	Readiness kubeProbe   `yaml:"readinessProbe"`
+	Liveness  kubeProbe   `yaml:"livenessProbe"`
 }
 
 type kubeMount struct {
-	Path string `yaml:"mountPath"`
+	Name    string
+	Path    string `yaml:"mountPath"`
+	SubPath string `yaml:"subPath"`
 }
 
 type kubeProbe struct {
@@ -60,7 +69,7 @@ func readShipped[T any](t *testing.T, name string) (documents []T, image string)
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var document T
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
-			return documents, "gatesync:" + strings.TrimSpace(content("..", "VERSION"))
+			return documents, "gatesync-nginx:" + strings.TrimSpace(content("..", "VERSION"))
 		} else if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -86,10 +95,15 @@ func TestKubernetesManifest(t *testing.T) {
 		env[strings.TrimPrefix(v.Name, "GATESYNC_")] = v.Value
 	}
 	_, spread := pod.Affinity["podAntiAffinity"]
-	mounted := func(dir string) string { return strconv.FormatBool(slices.Contains(sidecar.Mounts, kubeMount{dir})) }
+	mounted := func(dir string) string {
+		return strconv.FormatBool(slices.ContainsFunc(sidecar.Mounts, func(m kubeMount) bool { return m.Path == dir }))
+	}
 	domain := "." + set.ServiceName
 	for _, c := range []struct{ what, got, want string }{
 		{"image", sidecar.Image, image},
+		{"image of the first files", pod.Init[0].Image, image},
+		{"image of the gateway", pod.Containers[0].Image, image},
+		{"shareProcessNamespace", strconv.FormatBool(pod.SharePIDs), "true"},
 		{"restartPolicy", sidecar.Restart, "Always"},
 		{"startup probe", sidecar.Startup.Get.Path, "/readyz"},
 		{"readiness probe", sidecar.Readiness.Get.Path, "/readyz"},
@@ -110,17 +124,20 @@ func TestKubernetesManifest(t *testing.T) {
 	}
 }
 
+type composeFile struct {
+	Services map[string]struct {
+		Image, Hostname  string
+		Environment      map[string]string
+		Command, Volumes []string
+	}
+}
+
 func TestComposeFile(t *testing.T) {
 	t.Parallel()
-	type service struct {
-		Image, Hostname string
-		Environment     map[string]string
-		Command         []string
-	}
-	files, image := readShipped[struct{ Services map[string]service }](t, "container/compose.yaml")
+	files, image := readShipped[composeFile](t, "container/compose.yaml")
 	for _, i := range []string{"1", "2", "3"} {
 		name := "gw" + i
-		node, gateway := files[0].Services[name], files[0].Services["nginx"+i]
+		node := files[0].Services[name]
 		env := node.Environment
 		if node.Image != image || node.Hostname != name || !slices.Contains(strings.Split(env["GATESYNC_JOIN"], ","), name) {
 			t.Errorf("%s lacks the image %s, or does not find itself in the list: %+v", name, image, node)
@@ -128,8 +145,8 @@ func TestComposeFile(t *testing.T) {
 		if env["GATESYNC_CLUSTER_WINS"] != "true" || !strings.HasPrefix(env["GATESYNC_SECRET"], "${GATESYNC_SECRET:?") {
 			t.Errorf("%s must have cluster_wins, and a secret without a default: %q", name, env)
 		}
-		if gateway.Environment["SIDECAR"] != name || !strings.Contains(strings.Join(gateway.Command, " "), "$$SIDECAR:7947/readyz") {
-			t.Errorf("the gateway of %s does not wait for it: %+v", name, gateway)
+		if !strings.Contains(strings.Join(node.Command, " "), "127.0.0.1:7947/readyz") {
+			t.Errorf("the gateway of %s does not wait for it: %+v", name, node)
 		}
 	}
 }
