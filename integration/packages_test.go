@@ -35,6 +35,8 @@ func TestPackages(t *testing.T) {
 		ln -s /usr/share/common-licenses .
 		bash -n bash-completion/completions/gatesync
 		ls man/man1/gatesync-up.1.gz doc/gatesync/{copyright,changelog.Debian.gz,README.md,docs/installing.md,examples/gatesync.yaml}
+		zgrep -q hooks.health_within man/man5/gatesync.yaml.5.gz
+		test -z "$(grep -r --include='*.md' '^<!--' doc)"
 		zgrep -q '^==== github.com/hashicorp/raft ' doc/gatesync/third-party-licenses.gz`)
 	inRPM := must(`rpm --query --list --package "$out"/*.rpm`) + "\n"
 	link := regexp.MustCompile(`\]\(([^)#:]+)[)#]`)

@@ -41,6 +41,8 @@ contents:
     dst: /usr/lib/systemd/system/gatesync.service
   - src: man/*.1.gz
     dst: /usr/share/man/man1/
+  - src: man/*.5.gz
+    dst: /usr/share/man/man5/
   - src: completions/gatesync.bash
     dst: /usr/share/bash-completion/completions/gatesync
   - src: completions/gatesync.fish
