@@ -1,26 +1,42 @@
 package config
 
 import (
-	"fmt"
+	"os"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/policy/setting"
-	"github.com/gatesync/gatesync/internal/testbed/docpage"
 )
 
 func TestManualListsTheSettings(t *testing.T) {
-	docpage.Check(t, "../docs/configuration.md", "node", settingsTable(Default(), setting.NodeKeys()))
-	docpage.Check(t, "../docs/configuration.md", "trees", settingsTable(Tree{}, setting.TreeKeys()))
+	page, err := os.ReadFile("../docs/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, tables, _ := strings.Cut(string(page), "\n## The node\n")
+	node, trees, _ := strings.Cut(tables, "\n## Trees\n")
+	checkSettingsTable(t, node, Default(), setting.Node())
+	checkSettingsTable(t, trees, Tree{}, setting.Tree())
 }
 
-func settingsTable[T Config | Tree](defaults T, keys []setting.Key) string {
-	table := "| key | default | meaning |\n| --- | --- | --- |\n"
-	for _, k := range keys {
-		if value := setting.Field(&defaults, k.Name); !value.IsZero() || value.Kind() == reflect.Bool {
-			k.Unset = "`" + inYAML(value, quote) + "`"
+// checkSettingsTable requires one row for each key, with its default, and with a dagger if it needs a restart.
+func checkSettingsTable[T Config | Tree](t *testing.T, section string, defaults T, table setting.Table) {
+	t.Helper()
+	for _, key := range table.Keys() {
+		row := "\n| `" + key + "` |"
+		if slices.Contains(table[setting.Restart], key) {
+			row = "\n| `" + key + "`† |"
 		}
-		table += fmt.Sprintf("| `%s`%s | %s | %s |\n", k.Name, map[setting.Effect]string{setting.Restart: "†"}[k.Effect], k.Unset, k.Meaning)
+		if value := setting.Field(&defaults, key); !value.IsZero() || value.Kind() == reflect.Bool {
+			row += " `" + inYAML(value, quote) + "` |"
+		}
+		if !strings.Contains(section, row) {
+			t.Errorf("docs/configuration.md lacks a row that begins with%s", row)
+		}
 	}
-	return table
+	if rows := strings.Count(section, "\n| `"); rows != len(table.Keys()) {
+		t.Errorf("docs/configuration.md has %d rows for %d keys", rows, len(table.Keys()))
+	}
 }

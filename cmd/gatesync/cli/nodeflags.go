@@ -67,10 +67,10 @@ func (f *nodeFlags) request(cmd *cobra.Command, a *app) (r up.Request, err error
 			}
 		}
 	}
-	for _, key := range setting.NodeKeys() {
-		flag := cmd.Flag(strings.NewReplacer(".", "-", "_", "-").Replace(key.Name))
-		if flag != nil && flag.Changed && (flag.Value.String() != "" || key.Name != "name") {
-			r.Settings[key.Name] = flag.Value.String()
+	for _, key := range setting.Node().Keys() {
+		flag := cmd.Flag(strings.NewReplacer(".", "-", "_", "-").Replace(key))
+		if flag != nil && flag.Changed && (flag.Value.String() != "" || key != "name") {
+			r.Settings[key] = flag.Value.String()
 		}
 	}
 	for _, s := range a.listOrEnv(f.trees, "TREE") {

@@ -90,9 +90,7 @@ func stamp(ns int64) string {
 }
 
 // listOf converts each item. The result is never nil, which JSON would show as null.
-func listOf[T, U any](items []T, convert func(T) U) []U {
-	return append([]U{}, lists.Map(items, convert)...)
-}
+func listOf[T, U any](items []T, convert func(T) U) []U { return list(lists.Map(items, convert)) }
 
 // tableOf prints a table with one row for each item.
 func tableOf[T any](w io.Writer, items []T, head []string, row func(T) []string) {

@@ -19,19 +19,8 @@ const (
 // Table has the keys with each effect.
 type Table map[Effect][]string
 
-// Node returns the table for the keys of a node.
-func Node() Table { return byEffect(NodeKeys()) }
-
-// Tree returns the table for the keys of a tree.
-func Tree() Table { return byEffect(TreeKeys()) }
-
-func byEffect(keys []Key) Table {
-	t := Table{}
-	for _, k := range keys {
-		t[k.Effect] = append(t[k.Effect], k.Name)
-	}
-	return t
-}
+// Keys returns all keys.
+func (t Table) Keys() []string { return slices.Concat(t[Live], t[Reopen], t[Restart]) }
 
 // TreeOptions returns the keys of a tree that the flag --tree takes as options.
 func TreeOptions() []string {
