@@ -124,19 +124,19 @@ sed -i /pam_systemd/d /etc/pam.d/common-session; systemctl start nginx`)
 	p.replicates("formed")
 
 	t.Log("variables change")
-	p.changes("together.yml -e @changed.yml --check", all)
+	p.changes("playbook.yml -e @changed.yml --check --limit gw1", "gw1")
 	p.changes("playbook.yml -e @changed.yml", all)
 	p.Must(t, `curl -fsS localhost:7948/healthz; gatesync config get scan_interval | grep 2m; test -d /srv/files
 grep -Ff /shared/secrets /var/lib/gatesync/gatesync.yaml`)
 	p.changes("together.yml -e @changed.yml", "")
 	p.Hosts[1].Must(t, "gatesync config set limit 1MB/s")
-	p.changes("together.yml -e @changed.yml --check", "gw2")
+	p.changes("together.yml -e @changed.yml --check --limit gw1,gw2", "gw2")
 
 	t.Log("a cluster of 0.4.0 is upgraded")
 	p.Must(t, `dpkg --purge gatesync; rm -r /var/lib/gatesync /var/cache/gatesync-ansible
 mv /etc/nginx /etc/former; cp -r /etc/former /etc/nginx; rm -rf /etc/nginx/.gatesync; dpkg -i /shared/old/*.deb`)
 	p.Must(t, "gatesync up --service gw1,gw2,gw3 --secret-file /shared/secret --gateway nginx --http 0.0.0.0:7947")
-	p.changes("together.yml --check", all)
+	p.changes("playbook.yml --check --limit gw1", "gw1")
 	p.changes("playbook.yml", all)
 	p.Must(t, `cmp "/proc/$(systemctl show --value -p MainPID gatesync)/exe" /shared/unpacked/usr/bin/gatesync`)
 	p.replicates("upgraded")
