@@ -31,6 +31,7 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 	var upTo manifest.Revision
 	var blocked *Gateway
 	trying, delayed, patience := false, false, writerGracePeriod
+	said := now // the delay is known up to this time; the gateway may have loaded the change since
 	for _, n := range r.Nodes {
 		g := t.gateway(n.Node, gateways)
 		upTo = max(upTo, n.UpTo)
@@ -41,7 +42,7 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 		case g.Healthy && g.awaitsWriter:
 			delayed, patience = true, correctionGracePeriod
 		case why == "" && g.awaitsWriter && g.firstFailed <= r.Base:
-			delayed = true
+			delayed, said = true, cmp.Or(g.Said, now)
 		case why == "":
 			trying = true
 		case !g.Lost && !g.stopped && g.Failed == "":
@@ -62,7 +63,7 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 		}
 	}
 	switch {
-	case delayed && !trying && now.Sub(t.delayedSince) >= patience &&
+	case delayed && !trying && said.Sub(t.delayedSince) >= patience &&
 		step.Action == machine.RolloutRelease && !t.gateway(step.Nodes[0], gateways).awaitsWriter:
 		return step
 	case trying, delayed:
