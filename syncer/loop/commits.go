@@ -15,6 +15,9 @@ func (l *Loop) committed(ev Committed) {
 	}
 	if first && l.root.takeoverDue() {
 		l.takeOver()
+		for p := range l.view.Manifest.All { // the scan began without these ancestors, so it reports no missing path
+			l.hint(p)
+		}
 	}
 	if !live {
 		l.compareViews(was, ev)
