@@ -120,6 +120,9 @@ func (d Difference) Facts() (facts []string) {
 		if owner, group := new.Accounts(); old.Target != "" && !old.HasAccountsOf(new) {
 			facts = append(facts, fmt.Sprintf("now belongs to %s:%s", owner.Name(), group.Name()))
 		}
+		if !old.HasMaskOf(new) {
+			facts = append(facts, "the mask of its access list changed")
+		}
 		if new.Touches > old.Touches && old.SameContent(new) {
 			facts = append(facts, "touched")
 		}

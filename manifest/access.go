@@ -71,9 +71,17 @@ func (e Entry) HasAccountsOf(o Entry) bool {
 	return has(owner, wantOwner) && has(group, wantGroup)
 }
 
-// Satisfies reports whether e is the Same as o, and also has the accounts and the touch that o names.
+// ExactMask in Entry.ACLMask says that no access list may have a wider mask. Without it, each node keeps its own.
+const ExactMask = 0o100
+
+// HasMaskOf reports whether e has the mask that o demands, if any.
+func (e Entry) HasMaskOf(o Entry) bool {
+	return o.ACLMask&ExactMask == 0 || uint32(e.ACLMask^o.ACLMask)&0o070&^o.Mode == 0
+}
+
+// Satisfies reports whether e is the Same as o, and also has the accounts, the mask and the touch that o names.
 func (e Entry) Satisfies(o Entry) bool {
-	return e.Same(o) && e.HasAccountsOf(o) && (o.Touches == 0 || o.Touches == e.Touches)
+	return e.Same(o) && e.HasAccountsOf(o) && e.HasMaskOf(o) && (o.Touches == 0 || o.Touches == e.Touches)
 }
 
 func (e Entry) validAccounts() bool {

@@ -36,7 +36,7 @@ type Revision uint64
 // Entry describes what exists at one path. The zero Entry means that nothing does.
 type Entry struct {
 	Kind    Kind
-	ACLMask uint8  // group bits that only the mask of the author's access list has; carried, never compared
+	ACLMask uint8  // group bits that only the mask of the author's access list has, and perhaps ExactMask
 	Touches uint16 // how often this content was touched, if the tree replicates that
 	Mode    uint32 // permission bits (0o777) after the tree's policy; always 0o777 for a symlink
 	Size    int64  // bytes of content; 0 for a directory, the target's length for a symlink
@@ -98,7 +98,7 @@ func (e Entry) Validate() error {
 		return fmt.Errorf("unknown %s", e.Kind)
 	case e.Mode&^0o777 != 0:
 		return fmt.Errorf("mode %o has more than permission bits", e.Mode)
-	case e.ACLMask&^0o070 != 0:
+	case e.ACLMask&^(0o070|ExactMask) != 0:
 		return fmt.Errorf("mask %o has more than group bits", e.ACLMask)
 	case e.Size < 0:
 		return fmt.Errorf("negative size %d", e.Size)

@@ -4,7 +4,7 @@ import "slices"
 
 // Merge combines a change of a file's mode on one side with a change of its content on the other.
 // It reports false unless the result keeps an edit that the verdict of Reconcile would undo. If both
-// sides have changed the mode, the committed mode wins. The same holds for the accounts.
+// sides have changed the mode, the committed mode wins. The same holds for the accounts and the mask.
 func Merge(v Views) (Entry, bool) {
 	a, d, c := v.Ancestor.Entry, v.Disk, v.Committed.Entry
 	if a.Kind != File || d.Kind != File || c.Kind != File || slices.ContainsFunc(v.Since, d.Same) {
@@ -25,6 +25,11 @@ func Merge(v Views) (Entry, bool) {
 	}
 	if merged = merged.WithAccounts(c.Accounts()); a.HasAccountsOf(c) && !a.HasAccountsOf(d) {
 		merged = merged.WithAccounts(d.Accounts())
+	}
+	if !a.HasMaskOf(c) {
+		merged.ACLMask = c.ACLMask
+	} else if !a.HasMaskOf(d) {
+		merged.ACLMask = d.ACLMask
 	}
 	return merged, !c.Satisfies(merged)
 }

@@ -116,29 +116,29 @@ func groupEntry(acl []byte) []byte {
 	return nil
 }
 
-// maskOnly returns Stat.MaskOnly for a mode and the access list that get reads.
-func maskOnly(mode uint32, get func([]byte) (int, error)) uint32 {
-	if mode&0o070 == 0 {
-		return 0
-	}
+// maskOnly returns Stat.MaskOnly and Stat.HasACL for a mode and the access list that get reads.
+func maskOnly(mode uint32, get func([]byte) (int, error)) (uint32, bool) {
 	if group := groupEntry(readSized(get)); group != nil {
-		return mode & 0o070 &^ (uint32(group[0]) << 3)
+		return mode & 0o070 &^ (uint32(group[0]) << 3), true
 	}
-	return 0
+	return 0, false
 }
 
 // MaskOnlyAt returns Stat.MaskOnly for the file at path, which has this mode.
 func MaskOnlyAt(path string, mode uint32) uint32 {
-	return maskOnly(mode, func(b []byte) (int, error) { return unix.Lgetxattr(path, xattrACL, b) })
+	mask, _ := maskOnly(mode, func(b []byte) (int, error) { return unix.Lgetxattr(path, xattrACL, b) })
+	return mask
 }
 
-func maskOnlyOf(fd int, mode uint32) uint32 {
+func maskOnlyOf(fd int, mode uint32) (uint32, bool) {
 	return maskOnly(mode, func(b []byte) (int, error) { return unix.Fgetxattr(fd, xattrACL, b) })
 }
 
-// lstatWithMask is lstatat that also sets MaskOnly.
+// lstatWithMask is lstatat that also sets MaskOnly and HasACL.
 func lstatWithMask(dirfd int, name string) (Stat, error) {
 	st, err := lstatat(dirfd, name)
-	st.MaskOnly = MaskOnlyAt(procPath(dirfd)+"/"+name, st.Mode)
+	if err == nil {
+		st.MaskOnly, st.HasACL = maskOnly(st.Mode, func(b []byte) (int, error) { return unix.Lgetxattr(procPath(dirfd)+"/"+name, xattrACL, b) })
+	}
 	return st, err
 }

@@ -48,7 +48,7 @@ func (r *Root) openFile(dirfd int, name string) (File, error) {
 		_ = unix.Close(fd)
 		return nil, err
 	}
-	st.MaskOnly = maskOnlyOf(fd, st.Mode)
+	st.MaskOnly, st.HasACL = maskOnlyOf(fd, st.Mode)
 	return &file{descriptor: &descriptor{fd: fd, name: name}, root: r, opened: st}, nil
 }
 
@@ -59,8 +59,8 @@ func (f *file) Opened() Stat { return f.opened.on(f.root.host) }
 func (f *file) Stat() (st Stat, err error) {
 	err = f.do(func(fd int) (err error) {
 		st, err = fstat(fd)
-		if st.MaskOnly = f.opened.MaskOnly; st.CTime != f.opened.CTime || st.Mode != f.opened.Mode {
-			st.MaskOnly = maskOnlyOf(fd, st.Mode)
+		if st.MaskOnly, st.HasACL = f.opened.MaskOnly, f.opened.HasACL; st.CTime != f.opened.CTime || st.Mode != f.opened.Mode {
+			st.MaskOnly, st.HasACL = maskOnlyOf(fd, st.Mode)
 		}
 		return err
 	})

@@ -15,8 +15,9 @@ const Other Kind = 0x7f
 
 // Stat holds the attributes of a file that gatesync uses.
 type Stat struct {
-	Kind Kind
-	Mode uint32 // permission, setuid, setgid and sticky bits (0o7777)
+	Kind   Kind
+	HasACL bool   // it has an access list; listings leave it false
+	Mode   uint32 // permission, setuid, setgid and sticky bits (0o7777)
 	// MaskOnly has the group bits of Mode that are only the mask of an access list. Listings leave it at 0.
 	MaskOnly uint32
 	Size     int64

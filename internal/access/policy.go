@@ -33,6 +33,7 @@ func (c Class) Of(e manifest.Entry) manifest.Account {
 // Policy is what the cluster's rules say about access and times in a tree.
 type Policy struct {
 	Supported bool             // the format of the log has accounts, touches, masks and links between trees
+	Masks     bool             // it also has exact masks
 	Level     Class            // "" if no rule is set
 	Touch     *manifest.Ignore // matches the files whose touch is replicated; may be nil
 	Root      manifest.Entry   // the original directory of the tree; absent if all users may read it

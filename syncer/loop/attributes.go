@@ -2,12 +2,12 @@ package loop
 
 import "github.com/gatesync/gatesync/manifest"
 
-// compareAttributes refines the verdict on a path whose disk and log differ at most in accounts and touches.
+// compareAttributes refines the verdict on a path whose disk and log differ at most in accounts, mask and touches.
 // Such a difference is never a conflict. On a mount only the node that has seen the event proposes it, because
 // the other nodes cannot tell it from a step of the steward.
 func (l *Loop) compareAttributes(w *work, f *pathFacts, verdict manifest.Verdict) manifest.Verdict {
 	a, d, c := f.ancestor.Entry, f.disk, f.committed.Entry
-	if verdict != manifest.Nothing && verdict != manifest.Agree || d.Target == c.Target && d.Touches == c.Touches {
+	if verdict != manifest.Nothing && verdict != manifest.Agree || d.Target == c.Target && d.Touches == c.Touches && d.ACLMask == c.ACLMask {
 		return verdict
 	}
 	if !a.SameContent(c) {

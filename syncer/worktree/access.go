@@ -102,10 +102,25 @@ func (t *Tree) withAttributes(e manifest.Entry, st vfs.Stat, at loop.LookAt) man
 			e.Touches = max(e.Touches+1, 1)
 		}
 	}
-	if policy.Supported {
+	switch {
+	case policy.Masks && t.maskDiffers(st, e.Mode, was.Entry.ACLMask):
+		e.ACLMask = uint8(st.MaskOnly) | manifest.ExactMask
+	case policy.Masks && e.Kind == was.Entry.Kind && (e.Mode^was.Entry.Mode)&0o070 == 0:
+		e.ACLMask = was.Entry.ACLMask // also without an access list, or the nodes would undo each other's masks
+	case policy.Supported:
 		e.ACLMask = uint8(st.MaskOnly)
 	}
 	return e
+}
+
+// maskDiffers reports whether a file has an access list whose mask adds something else to a mode than mask does.
+func (t *Tree) maskDiffers(st vfs.Stat, mode uint32, mask uint8) bool {
+	return st.HasACL && (st.MaskOnly^uint32(mask))&0o070&^t.diskMode(manifest.Entry{Mode: mode}) != 0
+}
+
+// lacksMask reports whether the access list of a file still has to get the mask of an entry.
+func (t *Tree) lacksMask(st vfs.Stat, e manifest.Entry) bool {
+	return t.maskDiffers(st, e.Mode, e.ACLMask) && (e.ACLMask&manifest.ExactMask != 0 || uint32(e.ACLMask)&^st.MaskOnly != 0)
 }
 
 // keepsAccounts reports whether a file has the accounts of its ancestor.
@@ -175,8 +190,8 @@ func (a *applier) owning(j *stepJob) vfs.FS {
 
 // grant gives a path the accounts, the mode and the mask of an entry. Setuid, setgid and sticky stay as they are.
 func (t *Tree) grant(root vfs.FS, p manifest.Path, st vfs.Stat, e, old manifest.Entry) error {
-	mode, mask := t.plainMode(st)&^0o777|t.modeFor(root, e), uint32(e.ACLMask)
-	if (st.Mode&^st.MaskOnly^mode)&0o070 == 0 {
+	mode, mask := t.plainMode(st)&^0o777|t.modeFor(root, e), uint32(e.ACLMask)&0o070
+	if e.ACLMask&manifest.ExactMask == 0 && (st.Mode&^st.MaskOnly^mode)&0o070 == 0 {
 		mask |= st.MaskOnly
 	}
 	return vfs.GranterOf(root).Grant(p, st, t.ownerFor(root, e, old), mode, mask)
@@ -199,7 +214,7 @@ func (a *applier) completeAccess(j *stepJob, stamp loop.Stamp) (_ loop.Stamp, er
 	}
 	o := t.ownerFor(a.fs, e, j.step.Expect.Entry)
 	tooOpen := st.Mode&0o777 == e.Mode && e.Mode&^t.modeFor(a.fs, e) != 0 && !t.belongsTo(st, access.Group, access.Group.Of(e))
-	if o.UID != nil && *o.UID != st.UID || o.GID != nil && *o.GID != st.GID || uint32(e.ACLMask)&^st.MaskOnly != 0 || tooOpen {
+	if o.UID != nil && *o.UID != st.UID || o.GID != nil && *o.GID != st.GID || t.lacksMask(st, e) || tooOpen {
 		if err := t.grant(a.fs, p, st, e, j.step.Expect.Entry); err != nil && !errors.Is(err, fs.ErrPermission) {
 			return stamp, err
 		}

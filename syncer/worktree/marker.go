@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -132,7 +133,7 @@ func inspectMarker(b []byte, want Marker, since uint64) (m Marker, err error) {
 		return m, fmt.Errorf("the root's marker has format %d, this program knows %d: upgrade it", m.Format, markerFormat)
 	case m.Cluster != want.Cluster:
 		return m, fmt.Errorf("the root belongs to cluster %s, this node to %s: choose another directory", m.Cluster, want.Cluster)
-	case m.Tree != want.Tree:
+	case logformat.FirstTreeID(m.Tree) != logformat.FirstTreeID(want.Tree): // a directory may outlast the end of its tree
 		return m, fmt.Errorf("the root belongs to tree %s, not %s: choose another directory", m.Tree, want.Tree)
 	case m.Generation < since:
 		return m, errOlder

@@ -9,7 +9,8 @@ import (
 
 // Unchanged reports whether the result of stat agrees with the ancestor.
 func (t *Tree) Unchanged(st vfs.Stat, a loop.Ancestor) bool {
-	return t.sameVersion(st, a) && t.keepsAccounts(st, a.Entry)
+	mayLackMask := st.Kind == manifest.Dir && uint32(a.Entry.ACLMask)&0o070&^st.Mode != 0 // its stamp has no ctime
+	return t.sameVersion(st, a) && t.keepsAccounts(st, a.Entry) && !mayLackMask
 }
 
 // sameVersion is Unchanged without regard to the accounts.

@@ -362,7 +362,7 @@ func (a *applier) putDir(j *stepJob) error {
 		}
 		return a.makeDir(j)
 	}
-	if a.t.modeOf(st, e) != e.Mode {
+	if a.t.modeOf(st, e) != e.Mode || a.t.lacksMask(st, e) {
 		if err := a.chmod(p, st, e); err != nil {
 			return err
 		}

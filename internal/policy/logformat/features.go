@@ -1,5 +1,7 @@
 package logformat
 
+import "strings"
+
 // Quiet is the format of the first release that knows hooks.quiet, hooks.skip_unread and `probe sites`.
 const Quiet = 8
 
@@ -8,3 +10,12 @@ const CommitLocks = 8
 
 // Retries is the format from which a take-back commits innocent changes again, and a pass hands the turn to the next author.
 const Retries = 8
+
+// TreeEnds is the format from which members name their trees, and a tree ends when its last node removes it.
+const TreeEnds = 8
+
+// Masks is the format from which an entry may have manifest.ExactMask.
+const Masks = 8
+
+// FirstTreeID returns the id of the first tree that had a name. Later trees have that id, a plus sign, and a new one.
+func FirstTreeID(id string) string { return strings.Split(id, "+")[0] }

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/internal/treelink"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -26,6 +27,7 @@ func (n *Node) accessPolicy(tree string) func() access.Policy {
 		}
 		policy := known.policy
 		policy.Supported = n.Log.Format() >= machine.AccessFormat
+		policy.Masks = n.Log.Format() >= logformat.Masks
 		return policy
 	}
 }
