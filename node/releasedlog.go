@@ -1,20 +1,23 @@
 package node
 
 import (
+	"slices"
+
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // releasedLog is the log without the revisions that a rollout has not released to all nodes.
 // Targets get only this log, because they cannot report whether their gateway is healthy.
 type releasedLog struct{ *raftstore.Store }
 
-// View returns the newest state of a tree that all nodes may take.
+// View returns the newest state of a tree that all nodes may take. An ended tree has none, so targets keep their files.
 func (l releasedLog) View(tree string) (manifest.View, bool) {
 	v, ok := l.Store.View(tree)
 	if v.Rollout == nil {
-		return v, ok
+		return v, ok && slices.ContainsFunc(l.Trees(), func(t machine.TreeInfo) bool { return t.Name == tree })
 	}
 	commits, whole := l.Store.Since(tree, v.Rollout.Base)
 	return v.Before(v.Rollout.Base, commits), whole

@@ -45,6 +45,7 @@ func (n *replication) reportSettings(reload bool) (s status.Settings, err error)
 		s, err = n.settings.report(false)
 	} else if s, err = n.reload(); err == nil {
 		err = n.supervisors.Await(context.Background()) // it has its own timeout
+		n.supervisors.Announce(context.Background())
 	}
 	s.ClusterTrees = n.clusterTrees()
 	return s, err

@@ -127,7 +127,7 @@ func (n *replication) knowsTrees(ctx context.Context) error {
 	if err := n.current(ctx); err != nil {
 		return err
 	}
-	return await.Watch(ctx, n.log.Watch, func() bool { return len(n.log.Trees()) > 0 })
+	return await.Watch(ctx, n.log.Watch, func() bool { return len(n.log.Trees()) > 0 || n.log.Revision() > 0 })
 }
 
 // newCarrier returns the ways on which content reaches other members.

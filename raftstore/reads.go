@@ -21,6 +21,8 @@ type machineReads interface {
 	Oldest() manifest.Revision
 	Revision() manifest.Revision
 	Trees() []machine.TreeInfo
+	TreesOf(node string) *pb.MemberTrees
+	Ended(tree, id string) bool
 	Cluster() (id string, caCert, caKey []byte) // the id is empty until this node knows it
 	Format() uint32
 	Member(id cluster.NodeID) (name string, ok bool)

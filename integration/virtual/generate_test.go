@@ -54,13 +54,27 @@ func generate(seed uint64) string {
 	if g.kind == vcluster.Nginx && seed%8 == 0 { // as on upgraded nodes
 		g.say("all: gatesync config set trees.nginx.hooks.quiet 0s")
 	}
+	spare := seed%3 == 0 // machines that are added or rebuilt join without this tree
+	if spare {
+		g.say("gw1: spare-add a; gatesync wait exits 0")
+	}
 	for i := range uint64(episodes) {
 		g.episode(i == seed%episodes)
+		if spare && i == 0 {
+			g.endSpare()
+		}
 	}
 	if g.kind == vcluster.WSO2 && g.IntN(3) == 0 {
 		g.upgrade()
 	}
 	return g.script.String()
+}
+
+// endSpare expects that the spare tree has survived the faults, and ends it. A later restore may bring it back.
+func (g *generator) endSpare() {
+	g.say("gw2: spare-add; spare-has a 1m")
+	g.say("gw1,gw2: gatesync trees remove spare --force")
+	g.say("gw2: spare-listed no 1m; spare-has a")
 }
 
 func (g *generator) join(name string, role vcluster.Role) {

@@ -137,6 +137,8 @@ func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 		author = cmd.GetPropose().GetId().GetNode()
 	case cmd.GetPutMember() != nil:
 		author = cmd.GetPutMember().GetMember().GetId()
+	case cmd.GetPutMemberTrees() != nil:
+		author = cmd.GetPutMemberTrees().GetNode()
 	case cmd.GetPutSighting() != nil:
 		author = cmd.GetPutSighting().GetNode()
 	case cmd.GetInitCluster() != nil:

@@ -113,6 +113,8 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 		return m.revokeSecrets()
 	case *pb.Command_PutTree:
 		return m.putTree(do.PutTree)
+	case *pb.Command_PutMemberTrees:
+		return m.putMemberTrees(do.PutMemberTrees, cmd.GetTimeNs())
 	case *pb.Command_InitCluster:
 		return m.initCluster(do.InitCluster)
 	case *pb.Command_TrimHistory:

@@ -117,7 +117,7 @@ func (s *state) setMember(m *pb.Member, now int64) {
 	s.members[m.GetId()] = &pb.Member{
 		Id: m.GetId(), Name: m.GetName(), Address: m.GetAddress(), Store: m.GetStore(),
 		JoinedNs: joined, AddressEpoch: m.GetAddressEpoch(), Format: m.GetFormat(), Wish: wish, Witness: m.GetWitness(), Follower: follower,
-		SucceedsVoter: s.members[m.GetId()].GetSucceedsVoter(), Standby: standby,
+		SucceedsVoter: s.members[m.GetId()].GetSucceedsVoter(), Standby: standby, Trees: s.members[m.GetId()].GetTrees(),
 	}
 }
 

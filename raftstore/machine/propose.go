@@ -43,7 +43,7 @@ func (s *state) propose(c *pb.Changeset) *pb.Outcome {
 // decide applies a complete changeset that was not applied before.
 func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 	t, ok := s.trees[c.GetTree()]
-	if !ok {
+	if !ok || t.ended {
 		return refuse(CodeUnknownTree, "the cluster has no tree %q; see gatesync status for its trees", c.GetTree())
 	}
 	changes, refused := parse(c.GetChanges(), s.has(treeLinkFormat))

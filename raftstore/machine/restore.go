@@ -134,7 +134,7 @@ func (r *stateRestorer) addTree(st *pb.SnapshotTree) error {
 		return fmt.Errorf("malformed tree %q", t.GetName())
 	}
 	r.tree = r.trees[t.GetName()]
-	r.tree.places.epochs, r.tree.rolloutEpochs = st.GetEpochs(), st.GetRolloutEpochs()
+	r.tree.places.epochs, r.tree.rolloutEpochs, r.tree.ended = st.GetEpochs(), st.GetRolloutEpochs(), st.GetEnded()
 	return nil
 }
 

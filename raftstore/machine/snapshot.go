@@ -26,7 +26,9 @@ func (m *Machine) Freeze() *Frozen {
 	f.targets = m.targets.clone()
 	f.trees = make(map[string]*tree, len(m.trees))
 	for name, t := range m.trees {
-		f.trees[name] = &tree{info: t.info, nodes: t.share(), places: t.places.clone(), rollout: t.rollout, rolloutEpochs: t.rolloutEpochs}
+		f.trees[name] = &tree{
+			info: t.info, nodes: t.share(), places: t.places.clone(), rollout: t.rollout, rolloutEpochs: t.rolloutEpochs, ended: t.ended,
+		}
 	}
 	f.tokens = make(map[string]*token, len(m.tokens))
 	for id, t := range m.tokens {
@@ -95,7 +97,8 @@ func (f *Frozen) header() *pb.SnapshotHeader {
 func (f *Frozen) writeTrees(w snapshotWriter) {
 	for _, name := range slices.Sorted(maps.Keys(f.trees)) {
 		t := f.trees[name]
-		w.put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Tree{Tree: &pb.SnapshotTree{Tree: t.info, Epochs: t.places.epochs, RolloutEpochs: t.rolloutEpochs}}})
+		about := &pb.SnapshotTree{Tree: t.info, Epochs: t.places.epochs, RolloutEpochs: t.rolloutEpochs, Ended: t.ended}
+		w.put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Tree{Tree: about}})
 		t.nodes.All(func(p manifest.Path, n manifest.Node) bool {
 			w.put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Node{Node: &pb.SnapshotNode{
 				Tree: name, Path: []byte(p), Node: proto.FromNode(n),

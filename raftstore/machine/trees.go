@@ -1,9 +1,10 @@
 package machine
 
 import (
-	"cmp"
+	"maps"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -26,6 +27,7 @@ type tree struct {
 	// readers of one revision share one clone.
 	shared *manifest.Manifest
 	places treeRoots
+	ended  bool // it is empty, and only its history is of use
 	// rollout is set while not all nodes may take the newest revisions. rolloutEpochs is the
 	// newest epoch of any rollout of the tree.
 	rollout       *manifest.Rollout
@@ -52,15 +54,16 @@ func (m *Machine) View(name string) (manifest.View, bool) {
 	return manifest.View{Tree: name, Revision: m.revision, Manifest: t.share(), Rollout: t.rollout}, true
 }
 
-// Trees lists the trees by name.
+// Trees lists the trees that have not ended, by name.
 func (m *Machine) Trees() []TreeInfo {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	infos := make([]TreeInfo, 0, len(m.trees))
-	for _, t := range m.trees {
-		infos = append(infos, TreeInfo{Name: t.info.GetName(), ID: t.info.GetId(), Generation: t.info.GetGeneration()})
+	for _, name := range slices.Sorted(maps.Keys(m.trees)) {
+		if t := m.trees[name]; !t.ended {
+			infos = append(infos, TreeInfo{Name: t.info.GetName(), ID: t.info.GetId(), Generation: t.info.GetGeneration()})
+		}
 	}
-	slices.SortFunc(infos, func(a, b TreeInfo) int { return cmp.Compare(a.Name, b.Name) })
 	return infos
 }
 
@@ -78,6 +81,13 @@ func (s *state) putTree(p *pb.PutTree) *pb.Outcome {
 		places := treeRoots{sightings: map[string]*pb.PutSighting{}}
 		s.trees[p.GetName()] = &tree{info: s.generation(p, p.GetId()), nodes: manifest.New(), places: places}
 		return accepted()
+	}
+	if t.ended {
+		id := logformat.FirstTreeID(t.info.GetId()) + "+" + p.GetId()
+		if !validName(id) {
+			return refuse(CodeMalformed, "the id of tree %s is too long", p.GetName())
+		}
+		t.info, t.ended = s.generation(t.info, id), false
 	}
 	if p.GetGeneration() > t.info.GetGeneration() {
 		// Only known fields are copied, so that the machine holds nothing that a snapshot would lose.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -20,7 +21,7 @@ import (
 // root. The first node that proposes the tree creates it. All other nodes join it.
 func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.TreeFile, error) {
 	mine := datadir.TreeFile{Name: name, ID: cluster.NewTreeID(), Generation: 1}
-	if f, ok := n.Record.Tree(name); ok {
+	if f, ok := n.Record.Tree(name); ok && f.New {
 		mine = f
 	}
 	said := false
@@ -33,7 +34,7 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 			}
 			agreed := datadir.TreeFile{
 				Name: name, ID: t.ID, Generation: t.Generation,
-				Made: t.ID == mine.ID && !mine.Returned, Returned: mine.Returned,
+				Made: strings.HasSuffix(t.ID, mine.ID) && !mine.Returned, Returned: mine.Returned,
 			}
 			if agreed.Made {
 				if err := n.putFirstRules(ctx, agreed, preset, path); err != nil {
@@ -43,8 +44,11 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 			return agreed, n.Record.SaveTree(agreed)
 		}
 		// A node that has rejoined does not propose trees, because it knows only those of
-		// an earlier incarnation.
+		// an earlier incarnation. It does begin an ended one again, because its settings ask for that.
 		err := errUnknownTree
+		if mine.Returned && n.Members.LogRead() && n.Log.Ended(name, mine.ID) {
+			mine.ID, mine.Returned = cluster.NewTreeID(), false
+		}
 		if !mine.Returned {
 			err = n.putTree(ctx, mine)
 		}

@@ -16,6 +16,8 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/longlock"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/relocate"
@@ -79,8 +81,9 @@ type Node struct {
 
 // Group has the supervisors of a node's trees.
 type Group struct {
-	node  Node
-	added wait.Signal
+	node       Node
+	added      wait.Signal
+	announcing longlock.Mutex
 
 	mu        sync.Mutex
 	all       []*parts // oldest first, with retired ones that are not closed yet
@@ -193,7 +196,7 @@ func (g *Group) Await(ctx context.Context) (err error) {
 // Run supervises the trees that Configure adds, until ctx ends or one of them fails. watch makes the context of each.
 func (g *Group) Run(ctx context.Context, watch func(ctx context.Context, tree string) (context.Context, func())) error {
 	running, ctx := errgroup.WithContext(ctx)
-	for await.Next(ctx, g.added, nil) {
+	for await.Next(ctx, g.added, periodic.Next(watchInterval)) {
 		g.mu.Lock()
 		added := g.unstarted
 		g.unstarted = nil
@@ -211,6 +214,7 @@ func (g *Group) Run(ctx context.Context, watch func(ctx context.Context, tree st
 				return nil
 			})
 		}
+		g.Announce(ctx)
 	}
 	return running.Wait()
 }

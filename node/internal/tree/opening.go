@@ -86,6 +86,9 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		Mounts:   p.mounts, Storage: t.Storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: n.Fixed.Scan.Std(),
 		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(),
 	}
+	if p.renewed {
+		settings.Loop.Adopt = p.agreed.Made
+	}
 	p.awaitConfirmation(&settings, released, at.Since)
 	if n.Newest != nil && !n.DryRun {
 		_, common := n.Newest()
@@ -202,7 +205,7 @@ func (p *parts) prepareRecords(ctx context.Context, cfg relocate.Config) error {
 	case p.mover.Interrupted():
 		return fmt.Errorf("a move of tree %s was interrupted: `gatesync resync` without --dry-run completes it", p.name)
 	}
-	if p.Current() != nil || !p.files.Detached() {
+	if p.Current() != nil && !p.renewed || !p.files.Detached() {
 		return nil
 	}
 	p.detached = true
@@ -232,7 +235,8 @@ func (p *parts) release(t config.Tree, hookPath string, ignore *manifest.Ignore)
 		AuthorFirst: t.Rollout.AuthorFirst, OthersServe: p.othersServe, Pass: p.pass, Shared: n.gates, Host: n.Host,
 		NoReload: func() *manifest.Ignore { return rules.WithoutReload(rules.Of(n.Log.Rules(), t.Name)) },
 		Pairs:    func() bool { return rules.Of(n.Log.Rules(), t.Name).Value(rules.Pairs) == rules.PairsWait },
-		Log:      n.Counted, Has: n.Blobs.Has, Fetch: n.Carrier.Fetch, Ignore: ignore, Logger: n.Logger,
+		Log:      &untilEnd{Log: n.Counted, id: p.agreed.ID, ended: n.Log.Ended},
+		Has:      n.Blobs.Has, Fetch: n.Carrier.Fetch, Ignore: ignore, Logger: n.Logger,
 		Content: func(d manifest.Digest) (io.ReadCloser, error) { return n.Blobs.Open(d) },
 		Linked:  func() treelink.Dirs { return n.linkedTrees(t.Name) },
 	}), nil

@@ -42,6 +42,7 @@ type parts struct {
 
 	// These are set before the first opening.
 	agreed      datadir.TreeFile
+	renewed     bool // the records were those of an ended tree with the same name
 	detached    bool // the tree has forgotten its former directory
 	mover       *relocate.Mover
 	generations *treestate.Generations
@@ -78,7 +79,7 @@ func (p *parts) load() error {
 
 // opensQuickly reports whether opening the tree waits for no quorum, mount or hook.
 func (p *parts) opensQuickly() (bool, error) {
-	if f, known := p.node.Record.Tree(p.name); !known || f.New {
+	if f, known := p.node.Record.Tree(p.name); !known || f.New || p.ended() {
 		return false, nil
 	}
 	if err := p.load(); err != nil {
@@ -89,8 +90,15 @@ func (p *parts) opensQuickly() (bool, error) {
 }
 
 func (p *parts) agree(ctx context.Context) (err error) {
+	ended := p.ended()
+	if ended {
+		p.renewed = true
+		if err := p.files.Detach(); err != nil {
+			return err
+		}
+	}
 	known := false
-	if p.agreed, known = p.node.Record.Tree(p.name); !known || p.agreed.New {
+	if p.agreed, known = p.node.Record.Tree(p.name); !known || p.agreed.New || ended {
 		p.agreed, err = p.node.agree(ctx, p.name, p.Settings().Preset, p.Settings().Path)
 	}
 	return err
@@ -120,20 +128,20 @@ func (p *parts) tend(ctx context.Context) {
 	for due := true; due; due = await.Next(ctx, nil, periodic.Next(watchInterval)) {
 		p.Current().Syncer.Worktree().Root().Glance()
 		_, _ = p.Generation() // the next round saves it again
-		if p.mover.Strayed() {
+		if p.mover.Strayed() || p.ended() {
 			p.followPath(ctx)
 		}
 	}
 }
 
-// followPath opens the tree where the gateway's path leads now.
+// followPath opens the tree where the gateway's path leads now, or begins it again after its end.
 func (p *parts) followPath(ctx context.Context) {
 	ctx, end, err := p.Admit(ctx, operation.Rescue)
 	if err != nil {
 		return
 	}
 	defer end()
-	if p.mover.Strayed() { // otherwise a move was switching the path
+	if p.mover.Strayed() || p.ended() { // otherwise a move was switching the path
 		_ = p.Reopen(ctx, operation.Rescue, func() error { return nil }) // the supervisor reports a failure
 	}
 }

@@ -154,6 +154,7 @@ type Command struct {
 	//	*Command_ReadmitMember
 	//	*Command_PutRules
 	//	*Command_PutLock
+	//	*Command_PutMemberTrees
 	Do            isCommand_Do `protobuf_oneof:"do"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -462,6 +463,15 @@ func (x *Command) GetPutLock() *PutLock {
 	return nil
 }
 
+func (x *Command) GetPutMemberTrees() *MemberTrees {
+	if x != nil {
+		if x, ok := x.Do.(*Command_PutMemberTrees); ok {
+			return x.PutMemberTrees
+		}
+	}
+	return nil
+}
+
 type isCommand_Do interface {
 	isCommand_Do()
 }
@@ -578,6 +588,10 @@ type Command_PutLock struct {
 	PutLock *PutLock `protobuf:"bytes,900,opt,name=put_lock,json=putLock,proto3,oneof"`
 }
 
+type Command_PutMemberTrees struct {
+	PutMemberTrees *MemberTrees `protobuf:"bytes,1200,opt,name=put_member_trees,json=putMemberTrees,proto3,oneof"`
+}
+
 func (*Command_Propose) isCommand_Do() {}
 
 func (*Command_PutMember) isCommand_Do() {}
@@ -633,6 +647,8 @@ func (*Command_ReadmitMember) isCommand_Do() {}
 func (*Command_PutRules) isCommand_Do() {}
 
 func (*Command_PutLock) isCommand_Do() {}
+
+func (*Command_PutMemberTrees) isCommand_Do() {}
 
 type Noop struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2064,6 +2080,7 @@ type SnapshotTree struct {
 	Tree          *PutTree               `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"`
 	Epochs        uint64                 `protobuf:"varint,50,opt,name=epochs,proto3" json:"epochs,omitempty"`                                     // the highest epoch of a steward so far
 	RolloutEpochs uint64                 `protobuf:"varint,120,opt,name=rollout_epochs,json=rolloutEpochs,proto3" json:"rollout_epochs,omitempty"` // of its rollouts: the newest that was ever begun
+	Ended         bool                   `protobuf:"varint,1200,opt,name=ended,proto3" json:"ended,omitempty"`                                     // its last node has removed it; since format 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2117,6 +2134,13 @@ func (x *SnapshotTree) GetRolloutEpochs() uint64 {
 		return x.RolloutEpochs
 	}
 	return 0
+}
+
+func (x *SnapshotTree) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
 }
 
 type SnapshotNode struct {
@@ -3554,7 +3578,7 @@ var File_gatesync_v1_log_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xe5\r\n" +
+	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xac\x0e\n" +
 	"\aCommand\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ns\x18\x02 \x01(\x03R\x06timeNs\x122\n" +
@@ -3591,7 +3615,8 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\rforget_member\x18\xd2\x01 \x01(\v2\x19.gatesync.v1.ForgetMemberH\x00R\fforgetMember\x12D\n" +
 	"\x0ereadmit_member\x18\xd3\x01 \x01(\v2\x1a.gatesync.v1.ReadmitMemberH\x00R\rreadmitMember\x125\n" +
 	"\tput_rules\x18\xe8\x02 \x01(\v2\x15.gatesync.v1.PutRulesH\x00R\bputRules\x122\n" +
-	"\bput_lock\x18\x84\a \x01(\v2\x14.gatesync.v1.PutLockH\x00R\aputLockB\x04\n" +
+	"\bput_lock\x18\x84\a \x01(\v2\x14.gatesync.v1.PutLockH\x00R\aputLock\x12E\n" +
+	"\x10put_member_trees\x18\xb0\t \x01(\v2\x18.gatesync.v1.MemberTreesH\x00R\x0eputMemberTreesB\x04\n" +
 	"\x02do\"\x06\n" +
 	"\x04Noop\"\x8c\x01\n" +
 	"\vInitCluster\x12\x1d\n" +
@@ -3695,11 +3720,12 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\bTAKEOVER\x10\x00\x12\v\n" +
 	"\aRECOVER\x10\x01\x12\n" +
 	"\n" +
-	"\x06BACKUP\x10\x02\"w\n" +
+	"\x06BACKUP\x10\x02\"\x8e\x01\n" +
 	"\fSnapshotTree\x12(\n" +
 	"\x04tree\x18\x01 \x01(\v2\x14.gatesync.v1.PutTreeR\x04tree\x12\x16\n" +
 	"\x06epochs\x182 \x01(\x04R\x06epochs\x12%\n" +
-	"\x0erollout_epochs\x18x \x01(\x04R\rrolloutEpochs\"]\n" +
+	"\x0erollout_epochs\x18x \x01(\x04R\rrolloutEpochs\x12\x15\n" +
+	"\x05ended\x18\xb0\t \x01(\bR\x05ended\"]\n" +
 	"\fSnapshotNode\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12%\n" +
@@ -3878,16 +3904,17 @@ var file_gatesync_v1_log_proto_goTypes = []any{
 	(*PutSecret)(nil),           // 45: gatesync.v1.PutSecret
 	(*RevokeSecrets)(nil),       // 46: gatesync.v1.RevokeSecrets
 	(*PutRules)(nil),            // 47: gatesync.v1.PutRules
-	(*Member)(nil),              // 48: gatesync.v1.Member
-	(*Result)(nil),              // 49: gatesync.v1.Result
-	(*Commit)(nil),              // 50: gatesync.v1.Commit
-	(*StoredSecrets)(nil),       // 51: gatesync.v1.StoredSecrets
-	(*ClusterRules)(nil),        // 52: gatesync.v1.ClusterRules
-	(*RuleChange)(nil),          // 53: gatesync.v1.RuleChange
-	(*Node)(nil),                // 54: gatesync.v1.Node
-	(*Receipt)(nil),             // 55: gatesync.v1.Receipt
-	(*CommitRetry)(nil),         // 56: gatesync.v1.CommitRetry
-	(*RolloutRules)(nil),        // 57: gatesync.v1.RolloutRules
+	(*MemberTrees)(nil),         // 48: gatesync.v1.MemberTrees
+	(*Member)(nil),              // 49: gatesync.v1.Member
+	(*Result)(nil),              // 50: gatesync.v1.Result
+	(*Commit)(nil),              // 51: gatesync.v1.Commit
+	(*StoredSecrets)(nil),       // 52: gatesync.v1.StoredSecrets
+	(*ClusterRules)(nil),        // 53: gatesync.v1.ClusterRules
+	(*RuleChange)(nil),          // 54: gatesync.v1.RuleChange
+	(*Node)(nil),                // 55: gatesync.v1.Node
+	(*Receipt)(nil),             // 56: gatesync.v1.Receipt
+	(*CommitRetry)(nil),         // 57: gatesync.v1.CommitRetry
+	(*RolloutRules)(nil),        // 58: gatesync.v1.RolloutRules
 }
 var file_gatesync_v1_log_proto_depIdxs = []int32{
 	44, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
@@ -3918,56 +3945,57 @@ var file_gatesync_v1_log_proto_depIdxs = []int32{
 	13, // 25: gatesync.v1.Command.readmit_member:type_name -> gatesync.v1.ReadmitMember
 	47, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
 	43, // 27: gatesync.v1.Command.put_lock:type_name -> gatesync.v1.PutLock
-	6,  // 28: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
-	48, // 29: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
-	48, // 30: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
-	48, // 31: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
-	49, // 32: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
-	42, // 33: gatesync.v1.Outcome.lock:type_name -> gatesync.v1.Lock
-	21, // 34: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
-	23, // 35: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
-	24, // 36: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
-	50, // 37: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
-	48, // 38: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
-	25, // 39: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
-	26, // 40: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
-	27, // 41: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
-	44, // 42: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
-	30, // 43: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
-	33, // 44: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
-	37, // 45: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
-	40, // 46: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
-	4,  // 47: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
-	51, // 48: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
-	6,  // 49: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
-	48, // 50: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
-	52, // 51: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
-	53, // 52: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
-	42, // 53: gatesync.v1.SnapshotHeader.locks:type_name -> gatesync.v1.Lock
-	22, // 54: gatesync.v1.SnapshotHeader.starts:type_name -> gatesync.v1.IncarnationStart
-	0,  // 55: gatesync.v1.IncarnationStart.cause:type_name -> gatesync.v1.IncarnationStart.Cause
-	17, // 56: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
-	54, // 57: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
-	14, // 58: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
-	19, // 59: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
-	48, // 60: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
-	31, // 61: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
-	31, // 62: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
-	34, // 63: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
-	55, // 64: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
-	39, // 65: gatesync.v1.SteerRollout.retries:type_name -> gatesync.v1.RolloutRetry
-	56, // 66: gatesync.v1.RolloutRetry.retry:type_name -> gatesync.v1.CommitRetry
-	57, // 67: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
-	41, // 68: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
-	41, // 69: gatesync.v1.SnapshotRollout.staying:type_name -> gatesync.v1.ReleasedNode
-	1,  // 70: gatesync.v1.PutLock.action:type_name -> gatesync.v1.PutLock.Action
-	42, // 71: gatesync.v1.PutLock.lock:type_name -> gatesync.v1.Lock
-	42, // 72: gatesync.v1.PutLock.expired:type_name -> gatesync.v1.Lock
-	73, // [73:73] is the sub-list for method output_type
-	73, // [73:73] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	48, // 28: gatesync.v1.Command.put_member_trees:type_name -> gatesync.v1.MemberTrees
+	6,  // 29: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
+	49, // 30: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
+	49, // 31: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
+	49, // 32: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
+	50, // 33: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
+	42, // 34: gatesync.v1.Outcome.lock:type_name -> gatesync.v1.Lock
+	21, // 35: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
+	23, // 36: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
+	24, // 37: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
+	51, // 38: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
+	49, // 39: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
+	25, // 40: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
+	26, // 41: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
+	27, // 42: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
+	44, // 43: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
+	30, // 44: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
+	33, // 45: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
+	37, // 46: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
+	40, // 47: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
+	4,  // 48: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
+	52, // 49: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
+	6,  // 50: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
+	49, // 51: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
+	53, // 52: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
+	54, // 53: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
+	42, // 54: gatesync.v1.SnapshotHeader.locks:type_name -> gatesync.v1.Lock
+	22, // 55: gatesync.v1.SnapshotHeader.starts:type_name -> gatesync.v1.IncarnationStart
+	0,  // 56: gatesync.v1.IncarnationStart.cause:type_name -> gatesync.v1.IncarnationStart.Cause
+	17, // 57: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
+	55, // 58: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
+	14, // 59: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
+	19, // 60: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
+	49, // 61: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
+	31, // 62: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
+	31, // 63: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
+	34, // 64: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
+	56, // 65: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
+	39, // 66: gatesync.v1.SteerRollout.retries:type_name -> gatesync.v1.RolloutRetry
+	57, // 67: gatesync.v1.RolloutRetry.retry:type_name -> gatesync.v1.CommitRetry
+	58, // 68: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
+	41, // 69: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
+	41, // 70: gatesync.v1.SnapshotRollout.staying:type_name -> gatesync.v1.ReleasedNode
+	1,  // 71: gatesync.v1.PutLock.action:type_name -> gatesync.v1.PutLock.Action
+	42, // 72: gatesync.v1.PutLock.lock:type_name -> gatesync.v1.Lock
+	42, // 73: gatesync.v1.PutLock.expired:type_name -> gatesync.v1.Lock
+	74, // [74:74] is the sub-list for method output_type
+	74, // [74:74] is the sub-list for method input_type
+	74, // [74:74] is the sub-list for extension type_name
+	74, // [74:74] is the sub-list for extension extendee
+	0,  // [0:74] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_log_proto_init() }
@@ -4007,6 +4035,7 @@ func file_gatesync_v1_log_proto_init() {
 		(*Command_ReadmitMember)(nil),
 		(*Command_PutRules)(nil),
 		(*Command_PutLock)(nil),
+		(*Command_PutMemberTrees)(nil),
 	}
 	file_gatesync_v1_log_proto_msgTypes[18].OneofWrappers = []any{
 		(*SnapshotRecord_Header)(nil),

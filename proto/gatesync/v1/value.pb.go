@@ -1120,6 +1120,7 @@ type Member struct {
 	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                                 // an observer (since format 2)
 	Standby       bool                   `protobuf:"varint,200,opt,name=standby,proto3" json:"standby,omitempty"`                                  // an observer only because Raft had no free seat (since format 5)
 	SucceedsVoter bool                   `protobuf:"varint,220,opt,name=succeeds_voter,json=succeedsVoter,proto3" json:"succeeds_voter,omitempty"` // it has taken the place of a voter (since format 5)
+	Trees         *MemberTrees           `protobuf:"bytes,1200,opt,name=trees,proto3" json:"trees,omitempty"`                                      // absent until the member has named them; only in snapshots
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1238,6 +1239,66 @@ func (x *Member) GetSucceedsVoter() bool {
 	return false
 }
 
+func (x *Member) GetTrees() *MemberTrees {
+	if x != nil {
+		return x.Trees
+	}
+	return nil
+}
+
+// MemberTrees names all trees that a member has. Since format 8.
+type MemberTrees struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberTrees) Reset() {
+	*x = MemberTrees{}
+	mi := &file_gatesync_v1_value_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberTrees) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberTrees) ProtoMessage() {}
+
+func (x *MemberTrees) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_value_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberTrees.ProtoReflect.Descriptor instead.
+func (*MemberTrees) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *MemberTrees) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *MemberTrees) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
 var File_gatesync_v1_value_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_value_proto_rawDesc = "" +
@@ -1332,7 +1393,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\n" +
 	"CommitLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06holder\x18\x02 \x01(\tR\x06holder\"\xc3\x02\n" +
+	"\x06holder\x18\x02 \x01(\tR\x06holder\"\xf4\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1345,7 +1406,11 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\x06format\x18\x14 \x01(\rR\x06format\x12\x1a\n" +
 	"\bfollower\x18< \x01(\bR\bfollower\x12\x19\n" +
 	"\astandby\x18\xc8\x01 \x01(\bR\astandby\x12&\n" +
-	"\x0esucceeds_voter\x18\xdc\x01 \x01(\bR\rsucceedsVoterB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
+	"\x0esucceeds_voter\x18\xdc\x01 \x01(\bR\rsucceedsVoter\x12/\n" +
+	"\x05trees\x18\xb0\t \x01(\v2\x18.gatesync.v1.MemberTreesR\x05trees\"7\n" +
+	"\vMemberTrees\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
+	"\x05names\x18\x02 \x03(\tR\x05namesB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
 
 var (
 	file_gatesync_v1_value_proto_rawDescOnce sync.Once
@@ -1359,7 +1424,7 @@ func file_gatesync_v1_value_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_value_proto_rawDescData
 }
 
-var file_gatesync_v1_value_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_gatesync_v1_value_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_gatesync_v1_value_proto_goTypes = []any{
 	(*Entry)(nil),        // 0: gatesync.v1.Entry
 	(*Node)(nil),         // 1: gatesync.v1.Node
@@ -1376,6 +1441,7 @@ var file_gatesync_v1_value_proto_goTypes = []any{
 	(*CommitRetry)(nil),  // 12: gatesync.v1.CommitRetry
 	(*CommitLock)(nil),   // 13: gatesync.v1.CommitLock
 	(*Member)(nil),       // 14: gatesync.v1.Member
+	(*MemberTrees)(nil),  // 15: gatesync.v1.MemberTrees
 }
 var file_gatesync_v1_value_proto_depIdxs = []int32{
 	0,  // 0: gatesync.v1.Node.entry:type_name -> gatesync.v1.Entry
@@ -1393,11 +1459,12 @@ var file_gatesync_v1_value_proto_depIdxs = []int32{
 	10, // 12: gatesync.v1.Commit.changes:type_name -> gatesync.v1.Committed
 	13, // 13: gatesync.v1.Commit.locks:type_name -> gatesync.v1.CommitLock
 	12, // 14: gatesync.v1.Commit.retry:type_name -> gatesync.v1.CommitRetry
-	15, // [15:15] is the sub-list for method output_type
-	15, // [15:15] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	15, // 15: gatesync.v1.Member.trees:type_name -> gatesync.v1.MemberTrees
+	16, // [16:16] is the sub-list for method output_type
+	16, // [16:16] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_value_proto_init() }
@@ -1411,7 +1478,7 @@ func file_gatesync_v1_value_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_value_proto_rawDesc), len(file_gatesync_v1_value_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
