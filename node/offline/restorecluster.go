@@ -105,10 +105,8 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 
 // fitsBackup returns an error if the settings do not fit the backup.
 func fitsBackup(cfg config.Config, m *machine.Machine, sum backup.Summary, clusters []string) error {
-	for _, c := range clusters {
-		if c != sum.Cluster {
-			return fmt.Errorf("a tree's directory belongs to cluster %s, the backup is of cluster %s: choose another directory", c, sum.Cluster)
-		}
+	if c, other := lists.Find(clusters, func(c string) bool { return c != sum.Cluster }); other {
+		return fmt.Errorf("a tree's directory belongs to cluster %s, the backup is of cluster %s: choose another directory", c, sum.Cluster)
 	}
 	want := lists.Map(m.Trees(), func(t machine.TreeInfo) string { return t.Name })
 	have := lists.Map(cfg.Trees, func(t config.Tree) string { return t.Name })

@@ -124,11 +124,7 @@ type Set struct {
 func NewSet(names []string, logger *slog.Logger) *Set {
 	s := &Set{logger: logger, failures: map[string]error{}, whole: make(chan struct{})}
 	s.told.states, s.told.failing = map[string]*pb.TreeState{}, map[string]string{}
-	wanted := make([]config.Tree, len(names))
-	for i, name := range names {
-		wanted[i].Name = name
-	}
-	s.Want(wanted)
+	s.Want(lists.Map(names, func(name string) config.Tree { return config.Tree{Name: name} }))
 	return s
 }
 

@@ -138,12 +138,9 @@ func Waiting(st loop.Status) (paths int, what string) {
 	if st.RootLost != "" {
 		return 1, "its directory cannot be used (" + st.RootLost + ")"
 	}
-	var guards []loop.Guard
-	for g, noted := range st.Noted {
-		if g != loop.GuardLeft && g != loop.GuardWrite && g != loop.GuardVersion && len(belowRoot(noted)) > 0 {
-			guards = append(guards, g)
-		}
-	}
+	guards := slices.DeleteFunc(slices.Collect(maps.Keys(st.Noted)), func(g loop.Guard) bool {
+		return g == loop.GuardLeft || g == loop.GuardWrite || g == loop.GuardVersion || len(belowRoot(st.Noted[g])) == 0
+	})
 	slices.SortFunc(guards, func(a, b loop.Guard) int {
 		return cmp.Or(cmp.Compare(len(st.Noted[b]), len(st.Noted[a])), cmp.Compare(a, b))
 	})

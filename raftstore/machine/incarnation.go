@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -59,7 +58,6 @@ func (s *state) found(b *pb.BeginIncarnation, now int64) *pb.Outcome {
 		s.members = old
 		return o
 	}
-	s.removed = maps.Clone(s.removed)
 	for id := range old {
 		if id != b.GetFounder().GetId() {
 			s.removed[id] = true

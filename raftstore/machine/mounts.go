@@ -79,11 +79,10 @@ func toSighting(p *pb.PutSighting) cluster.MountReport {
 	}
 }
 
-func toSeen(in []*pb.SeenNonce) (out []cluster.NodeNonce) {
-	for _, s := range in {
-		out = append(out, cluster.NodeNonce{Node: cluster.NodeID(s.GetNode()), Nonce: s.GetNonce()})
-	}
-	return out
+func toSeen(in []*pb.SeenNonce) []cluster.NodeNonce {
+	return lists.Map(in, func(s *pb.SeenNonce) cluster.NodeNonce {
+		return cluster.NodeNonce{Node: cluster.NodeID(s.GetNode()), Nonce: s.GetNonce()}
+	})
 }
 
 // FromSighting returns the command for a node's report about the root of a tree.
@@ -213,21 +212,11 @@ func (p *treeRoots) regroup(spoke string) {
 			}
 		}
 	}
+	rank := map[bool]int{true: 0, false: 1}
 	slices.SortStableFunc(pairs, func(a, b pair) int {
-		switch {
-		case a.shared != b.shared:
-			return cmp.Compare(b.shared, a.shared)
-		case a.steward != b.steward && a.steward:
-			return -1
-		case a.steward != b.steward:
-			return 1
-		case a.spoke != b.spoke && a.spoke:
-			return -1
-		case a.spoke != b.spoke:
-			return 1
-		}
 		x, y := p.mounts[a.old], p.mounts[b.old]
-		return cmp.Or(cmp.Compare(y.GetEpoch(), x.GetEpoch()), cmp.Compare(x.GetId(), y.GetId()), cmp.Compare(a.group, b.group))
+		return cmp.Or(cmp.Compare(b.shared, a.shared), rank[a.steward]-rank[b.steward], rank[a.spoke]-rank[b.spoke],
+			cmp.Compare(y.GetEpoch(), x.GetEpoch()), cmp.Compare(x.GetId(), y.GetId()), cmp.Compare(a.group, b.group))
 	})
 	made := make([]*pb.SnapshotMount, len(groups))
 	used := map[int]bool{}
@@ -243,10 +232,7 @@ func (p *treeRoots) regroup(spoke string) {
 		}
 		made[c.group] = m
 	}
-	ids := map[string]bool{}
-	for _, m := range made {
-		ids[m.GetId()] = true // "" for those that are still nil; it is no valid id
-	}
+	ids := lists.SetOf(made, (*pb.SnapshotMount).GetId) // "" for those that are still nil; it is no valid id
 	for g, group := range groups {
 		if made[g] != nil {
 			continue
@@ -295,10 +281,8 @@ func (r *stateRestorer) addMount(m *pb.SnapshotMount) error {
 	if !r.has(mountsFormat) || t == nil || !validName(m.GetId()) || !validText(m.GetSteward()) || len(m.GetMembers()) == 0 {
 		return errors.New("a malformed mount")
 	}
-	for _, id := range m.GetMembers() {
-		if t.places.sightings[id] == nil {
-			return errors.New("a mount with a member that says nothing of it")
-		}
+	if slices.ContainsFunc(m.GetMembers(), func(id string) bool { return t.places.sightings[id] == nil }) {
+		return errors.New("a mount with a member that says nothing of it")
 	}
 	if m.GetSteward() != "" && !slices.Contains(m.GetMembers(), m.GetSteward()) {
 		return errors.New("a mount whose steward is not on it")

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -30,9 +31,7 @@ func (o *Outline) ReadSnapshot(in io.Reader) error {
 	o.state = newState()
 	o.format = h.GetFormat()
 	o.identity, o.also = h.GetCluster(), h.GetAlsoTrusted()
-	for _, id := range h.GetRemoved() {
-		o.removed[id] = true
-	}
+	o.removed = lists.Set(h.GetRemoved())
 	return nil
 }
 

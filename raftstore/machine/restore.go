@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
@@ -94,9 +95,7 @@ func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 	r.forgotten, r.starts = h.GetForgotten(), h.GetStarts()
 	r.incarnation = max(cluster.Incarnation(h.GetIncarnation()), cluster.FirstIncarnation)
 	r.voters = slices.Compact(slices.Sorted(slices.Values(h.GetVoters())))
-	for _, id := range h.GetRemoved() {
-		r.removed[id] = true
-	}
+	r.removed = lists.Set(h.GetRemoved())
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -26,9 +27,8 @@ func (m *Machine) Freeze() *Frozen {
 	f.targets = m.targets.clone()
 	f.trees = make(map[string]*tree, len(m.trees))
 	for name, t := range m.trees {
-		f.trees[name] = &tree{
-			info: t.info, nodes: t.share(), places: t.places.clone(), rollout: t.rollout, rolloutEpochs: t.rolloutEpochs, ended: t.ended,
-		}
+		f.trees[name] = new(*t)
+		f.trees[name].nodes, f.trees[name].places = t.share(), t.places.clone()
 	}
 	f.tokens = make(map[string]*token, len(m.tokens))
 	for id, t := range m.tokens {
@@ -38,10 +38,7 @@ func (m *Machine) Freeze() *Frozen {
 	for node, s := range m.sessions {
 		f.sessions[node] = &session{newest: s.newest, outcomes: maps.Clone(s.outcomes)}
 	}
-	f.parts = make([]*partialChangeset, len(m.parts))
-	for i, p := range m.parts {
-		f.parts[i] = &partialChangeset{id: p.id, parts: p.parts, bytes: p.bytes}
-	}
+	f.parts = lists.Map(m.parts, func(p *partialChangeset) *partialChangeset { return new(*p) })
 	return f
 }
 

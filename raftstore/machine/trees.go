@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -58,13 +59,10 @@ func (m *Machine) View(name string) (manifest.View, bool) {
 func (m *Machine) Trees() []TreeInfo {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	infos := make([]TreeInfo, 0, len(m.trees))
-	for _, name := range slices.Sorted(maps.Keys(m.trees)) {
-		if t := m.trees[name]; !t.ended {
-			infos = append(infos, TreeInfo{Name: t.info.GetName(), ID: t.info.GetId(), Generation: t.info.GetGeneration()})
-		}
-	}
-	return infos
+	return lists.Collect(slices.Sorted(maps.Keys(m.trees)), func(name string) (TreeInfo, bool) {
+		t := m.trees[name]
+		return TreeInfo{Name: name, ID: t.info.GetId(), Generation: t.info.GetGeneration()}, !t.ended
+	})
 }
 
 // putTree adds a tree. A tree that exists keeps its id, and takes over only a

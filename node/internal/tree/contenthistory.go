@@ -54,8 +54,7 @@ func (f *contentHistory) add(commits []manifest.Commit, now manifest.Revision) {
 
 // has reports whether a path has held this file or symlink.
 func (f *contentHistory) has(p manifest.Path, e manifest.Entry) bool {
-	_, ok := f.held[f.key(p, e)]
-	return ok
+	return f.keeps(p, e, 0)
 }
 
 // keeps reports whether a history that begins at oldest has this file or symlink at the path.

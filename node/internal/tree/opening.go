@@ -175,7 +175,7 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 		w.ModeMask = worktree.DefaultModeMask &^ uint32(t.ModeMask)
 	}
 	if manifest.Refuses(t.Preset) {
-		w.Earlier = (&versionHistory{tree: t.Name, log: n.Log}).Earlier
+		w.Earlier = (&versionHistory{tree: t.Name, log: n.Log, of: map[manifest.Path][]manifest.Entry{}}).Earlier
 	}
 	return relocate.Config{
 		Tree: t, DataDir: n.Fixed.DataDir, Self: n.File.Node, Worktree: w, Launcher: n.Launcher, Carrier: n.Carrier, Logger: n.Logger,

@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -68,12 +70,7 @@ func (p *parts) reportedSharers() string {
 			others = append(others, seen.Node)
 		}
 	}
-	var names []string
-	for _, id := range others {
-		if name, member := p.node.Log.Member(id); member && id != self {
-			names = append(names, name)
-		}
-	}
+	names := lists.Collect(lists.Filter(others, func(id cluster.NodeID) bool { return id != self }), p.node.Log.Member)
 	slices.Sort(names)
 	return strings.Join(slices.Compact(names), ", ")
 }

@@ -28,9 +28,6 @@ type versionHistory struct {
 func (v *versionHistory) Earlier(p manifest.Path) []manifest.Entry {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.of == nil {
-		v.of = map[manifest.Path][]manifest.Entry{}
-	}
 	now := v.log.Revision()
 	commits, _ := v.log.Since(v.tree, max(v.upTo, v.log.Oldest()-1))
 	for _, c := range commits {
