@@ -40,7 +40,8 @@ func verbsOf(l line) map[string]verb {
 	case l.node == "" && !l.background:
 		maps.Copy(all, clusterVerbs())
 	case l.node != "":
-		maps.Copy(all, userVerbs(), spareVerbs())
+		maps.Copy(all, userVerbs())
+		maps.Copy(all, spareVerbs())
 		maps.Copy(all, expectations())
 		if !l.background {
 			maps.Copy(all, machineVerbs())
@@ -207,7 +208,7 @@ func (s *session) run(l line) {
 		if l.background && s.node != nil && !s.awaitThaw() {
 			return
 		}
-		if _, byUser := userVerbs(), spareVerbs()[step[0]]; byUser && !l.background && !s.node.Machine.Runs() {
+		if _, byUser := userVerbs()[step[0]]; byUser && !l.background && !s.node.Machine.Runs() {
 			s.oracle.giveUp(ruleScript, fmt.Errorf("line %d: %s is off or frozen", l.number, s.node.Name))
 			return
 		}

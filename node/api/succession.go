@@ -145,6 +145,7 @@ func (s *joinServer) newMember(req *pb.JoinRequest, predecessor *cluster.Member)
 	m := &pb.Member{
 		Id: req.GetNodeId(), Name: req.GetName(), Address: req.GetAddress(), Store: req.GetStore(),
 		JoinedNs: s.cfg.Now().UnixNano(), AddressEpoch: 1, Format: req.GetFormat(), Witness: len(req.GetTrees()) == 0,
+		Trees:    &pb.MemberTrees{Names: req.GetTrees()},
 		Follower: s.follower(req),
 	}
 	if predecessor != nil {

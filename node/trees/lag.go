@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -54,10 +55,8 @@ func (l *lagTracker) see(rev manifest.Revision, now time.Time) {
 func (l *lagTracker) lag(applied manifest.Revision, now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, s := range l.seen {
-		if s.upTo > applied {
-			return max(0, now.Sub(s.at))
-		}
+	if s, behind := lists.Find(l.seen, func(s sighting) bool { return s.upTo > applied }); behind {
+		return max(0, now.Sub(s.at))
 	}
 	return 0
 }

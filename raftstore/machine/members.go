@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -114,10 +115,14 @@ func (s *state) setMember(m *pb.Member, now int64) {
 	} else if joined == 0 {
 		joined = now
 	}
+	trees := s.members[m.GetId()].GetTrees()
+	if trees == nil && s.has(logformat.TreeEnds) {
+		trees = m.GetTrees() // of a joiner
+	}
 	s.members[m.GetId()] = &pb.Member{
 		Id: m.GetId(), Name: m.GetName(), Address: m.GetAddress(), Store: m.GetStore(),
 		JoinedNs: joined, AddressEpoch: m.GetAddressEpoch(), Format: m.GetFormat(), Wish: wish, Witness: m.GetWitness(), Follower: follower,
-		SucceedsVoter: s.members[m.GetId()].GetSucceedsVoter(), Standby: standby, Trees: s.members[m.GetId()].GetTrees(),
+		SucceedsVoter: s.members[m.GetId()].GetSucceedsVoter(), Standby: standby, Trees: trees,
 	}
 }
 

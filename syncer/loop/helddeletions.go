@@ -165,13 +165,10 @@ func (m *noteMap) holdsDeletions() bool {
 }
 
 // emptyHeldDirs lists the missing directories that are held although no deletion in them is, in path order.
-func (m *noteMap) emptyHeldDirs(committed *manifest.Manifest) (dirs []manifest.Path) {
-	for p := range m.paths.all() {
-		if m.byPath[p].holdsDeletion() && committed.Entry(p).IsDir() && !m.hasHeldDeletion(p, committed) {
-			dirs = append(dirs, p)
-		}
-	}
-	return dirs
+func (m *noteMap) emptyHeldDirs(committed *manifest.Manifest) []manifest.Path {
+	return slices.DeleteFunc(slices.Collect(m.paths.all()), func(p manifest.Path) bool {
+		return !m.byPath[p].holdsDeletion() || !committed.Entry(p).IsDir() || m.hasHeldDeletion(p, committed)
+	})
 }
 
 // CurrentNotes returns Notes, with the present numbers in the reasons of held deletions. A stored note has those of

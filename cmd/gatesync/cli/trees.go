@@ -169,7 +169,7 @@ func (a *app) treesRemoveCmd() *cobra.Command {
 		Use:   "remove NAME",
 		Short: "Stop replicating a tree on this node",
 		Long: `Remove a tree from gatesync.yaml and from the running daemon. No file is deleted: the
-directory stays as it is, and the other nodes and the history keep the tree.
+directory stays. If no other node has the tree, it ends, and only its history is kept.
 
 A tree with saved copies is refused, because the node would not keep their content.`,
 		Example: "  gatesync trees remove certs",
@@ -195,7 +195,7 @@ A tree with saved copies is refused, because the node would not keep their conte
 		case !running:
 			fmt.Fprintf(a.Stdout, "tree %s is removed from gatesync.yaml; no file was deleted\n", name)
 		default:
-			fmt.Fprintf(a.Stdout, "this node no longer replicates tree %s; no file was deleted, and the cluster keeps the tree\n", name)
+			fmt.Fprintf(a.Stdout, "removed tree %s here; no file was deleted, and the cluster keeps the tree while another node has it\n", name)
 		}
 		return nil
 	}

@@ -254,10 +254,8 @@ func (g *Group) list() []*parts {
 }
 
 func newest(all []*parts, name string) *parts {
-	for _, p := range slices.Backward(all) {
-		if p.name == name {
-			return p
-		}
+	if named := lists.Filter(all, func(p *parts) bool { return p.name == name }); len(named) > 0 {
+		return named[len(named)-1]
 	}
 	return nil
 }

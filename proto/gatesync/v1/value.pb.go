@@ -7,11 +7,12 @@
 package gatesyncv1
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -1120,7 +1121,7 @@ type Member struct {
 	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                                 // an observer (since format 2)
 	Standby       bool                   `protobuf:"varint,200,opt,name=standby,proto3" json:"standby,omitempty"`                                  // an observer only because Raft had no free seat (since format 5)
 	SucceedsVoter bool                   `protobuf:"varint,220,opt,name=succeeds_voter,json=succeedsVoter,proto3" json:"succeeds_voter,omitempty"` // it has taken the place of a voter (since format 5)
-	Trees         *MemberTrees           `protobuf:"bytes,1200,opt,name=trees,proto3" json:"trees,omitempty"`                                      // absent until the member has named them; only in snapshots
+	Trees         *MemberTrees           `protobuf:"bytes,1200,opt,name=trees,proto3" json:"trees,omitempty"`                                      // absent until the member has named them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
