@@ -75,6 +75,8 @@ func metrics() []metric {
 					}
 				}
 			}},
+		perTree("gatesync_taken_back_timestamp_seconds", "When a change was last taken back; 0 if none of the last 1,000 was.",
+			func(t Tree) float64 { return float64(t.TakenBack) }),
 		perTree("gatesync_loaded_revision", "Revision whose files the gateway has loaded: apply has succeeded with them.",
 			func(t Tree) float64 { return float64(t.Loaded) }),
 		perTree("gatesync_healthy_revision", "Revision with whose files the gateway was last found healthy.",

@@ -70,6 +70,7 @@ type Tree struct {
 	Loaded, Healthy uint64
 	// Rollout is the state of a change that not all nodes have yet: running, paused, taking back.
 	Rollout   string
+	TakenBack int64 // when a rollout last took a change back, in Unix seconds; 0 if none did lately
 	Overflows uint64
 	Lost      string // why the root cannot be used; "" when it can
 	// HasStandby is set if the tree has a standby copy. StandbyActive means that the gateway reads it, and

@@ -94,6 +94,12 @@ groups:
         annotations:
           summary: "A change of tree {{ $labels.tree }} has reached some nodes only, and waits for a decision."
           command: gatesync rollout status
+      - alert: GatesyncTakenBack
+        expr: time() - max by (tree) (gatesync_taken_back_timestamp_seconds > 0) < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "A change of tree {{ $labels.tree }} was taken back in the last hour."
+          command: gatesync rollout status
       - alert: GatesyncCannotWrite
         expr: gatesync_failing > 0
         for: 2m

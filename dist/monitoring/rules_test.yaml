@@ -189,3 +189,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: "gw1", tree: "conf"}
             exp_annotations: {summary: "The standby copy of tree conf on gw1 is not kept current.", command: gatesync status}
+  - interval: 1m
+    input_series:
+      - {series: 'gatesync_taken_back_timestamp_seconds{instance="gw1",tree="conf"}', values: 0x9 600x200}
+      - {series: 'gatesync_taken_back_timestamp_seconds{instance="gw2",tree="conf"}', values: 0x9 600x200}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: GatesyncTakenBack}
+      - eval_time: 11m
+        alertname: GatesyncTakenBack
+        exp_alerts:
+          - exp_labels: {severity: warning, tree: "conf"}
+            exp_annotations: {summary: "A change of tree conf was taken back in the last hour.", command: gatesync rollout status}
+      - {eval_time: 71m, alertname: GatesyncTakenBack}

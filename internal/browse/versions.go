@@ -2,6 +2,7 @@ package browse
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -71,20 +72,25 @@ func (b Browser) File(tree string, p manifest.Path, from manifest.Revision) (Fil
 
 // Version finds the newest change of a path that is not newer than a revision (0: the newest).
 func (b Browser) Version(tree string, p manifest.Path, from manifest.Revision) (Version, bool) {
-	for batch := 1; ; batch = searchBatch {
-		commits := b.History(tree, from, batch)
-		for _, c := range commits {
-			if i := slices.IndexFunc(c.Changes, func(ch manifest.Committed) bool { return ch.Path == p }); i >= 0 {
-				v := Version{Commit: c, MovedFrom: movedFrom(c, c.Changes[i])}
-				v.Commit.Changes = []manifest.Committed{c.Changes[i]}
-				return v, true
+	for c := range b.Commits(tree, from) {
+		if i := slices.IndexFunc(c.Changes, func(ch manifest.Committed) bool { return ch.Path == p }); i >= 0 {
+			v := Version{Commit: c, MovedFrom: movedFrom(c, c.Changes[i])}
+			v.Commit.Changes = []manifest.Committed{c.Changes[i]}
+			return v, true
+		}
+	}
+	return Version{}, false
+}
+
+// Commits yields the history of a tree ("": of all), from a revision (0: the newest) backwards.
+func (b Browser) Commits(tree string, from manifest.Revision) iter.Seq[manifest.Commit] {
+	return func(yield func(manifest.Commit) bool) {
+		for batch := b.History(tree, from, 1); len(batch) > 0; batch = b.History(tree, batch[len(batch)-1].Revision-1, searchBatch) {
+			for _, c := range batch {
+				if !yield(c) || c.Revision == 1 {
+					return
+				}
 			}
-		}
-		if len(commits) < batch {
-			return Version{}, false
-		}
-		if from = commits[batch-1].Revision - 1; from == 0 {
-			return Version{}, false
 		}
 	}
 }

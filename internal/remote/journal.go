@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -93,7 +94,7 @@ func (j *Journal) appendLine(a Action) error {
 		}
 		fresh = true
 	}
-	f, err := os.OpenFile(j.Path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	f, err := os.OpenFile(j.Path, os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return err
 	}
@@ -102,6 +103,9 @@ func (j *Journal) appendLine(a Action) error {
 		err = errors.Join(err, f.Sync())
 	}
 	if fresh {
+		if dir := new(syscall.Stat_t); os.Geteuid() == 0 && syscall.Stat(filepath.Dir(j.Path), dir) == nil {
+			err = errors.Join(err, f.Chown(int(dir.Uid), -1)) // the daemon must be able to continue the file of root's command
+		}
 		err = errors.Join(err, atomicfile.SyncDir(filepath.Dir(j.Path)))
 	}
 	return errors.Join(err, f.Close())

@@ -2,6 +2,7 @@ package report
 
 import (
 	"context"
+	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
@@ -51,7 +52,8 @@ func (r *Report) State() web.State {
 
 func (r *Report) webTree(a treeAnswer) web.Tree {
 	t, st := a.tree, a.status
-	wt := web.Tree{Name: t.Config.Name}
+	back, _ := r.Log.TakenBack(t.Config.Name)
+	wt := web.Tree{Name: t.Config.Name, TakenBack: time.Unix(0, back.Time).Unix()}
 	if s, ok := r.standby(wt.Name); ok {
 		wt.HasStandby, wt.StandbyActive, wt.StandbyUsable = true, s.Active, s.Active || s.Complete && s.Trouble == ""
 	}

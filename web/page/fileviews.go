@@ -81,13 +81,14 @@ func (v *visit) tree() string {
 // revisionRow is a revision in short.
 type revisionRow struct {
 	overview.Revision
-	Person    string
-	TakesBack manifest.Revision
+	Person                 string
+	TakesBack, TakenBackBy manifest.Revision
+	Unchecked              bool
 }
 
 // Row describes a commit.
 func (v *visit) Row(c manifest.Commit) revisionRow {
-	r := revisionRow{overview.RevisionOf(c), c.Origin.Person(), c.TakesBack}
+	r := revisionRow{Revision: overview.RevisionOf(c), Person: c.Origin.Person(), TakesBack: c.TakesBack, Unchecked: c.Unchecked}
 	r.Node = v.NodeName(r.Node)
 	return r
 }
@@ -180,10 +181,10 @@ func (d *fileView) readContent(ctx context.Context, shown browse.Version) {
 
 type historyView struct {
 	*visit
-	Commits []manifest.Commit
-	Tree    string
-	Trees   []string
-	Older   manifest.Revision
+	Rows       []revisionRow
+	Tree, Path string
+	Trees      []string
+	Older      manifest.Revision
 }
 
 func (v *visit) history(context.Context) (string, any, error) {
@@ -191,9 +192,25 @@ func (v *visit) history(context.Context) (string, any, error) {
 	if err != nil {
 		return "", nil, err
 	}
-	d := historyView{visit: v, Tree: v.query.Get("tree"), Trees: v.browser.Trees()}
-	if d.Commits = v.browser.History(d.Tree, from, revisionsPerPage+1); len(d.Commits) > revisionsPerPage {
-		d.Commits, d.Older = d.Commits[:revisionsPerPage], d.Commits[revisionsPerPage].Revision
+	d := historyView{visit: v, Tree: v.query.Get("tree"), Path: strings.TrimSpace(v.query.Get("path")), Trees: v.browser.Trees()}
+	part, takenBackBy := strings.ToLower(d.Path), map[manifest.Revision]manifest.Revision{}
+	matches := func(ch manifest.Committed) bool { return strings.Contains("/"+strings.ToLower(string(ch.Path)), part) }
+	for c := range v.browser.Commits(d.Tree, 0) { // a revision of an earlier page may have taken one back
+		if c.TakesBack != 0 {
+			for _, ch := range c.Changes {
+				takenBackBy[ch.Old.Revision] = c.Revision
+			}
+		}
+		if c.Changes = lists.Filter(c.Changes, matches); from != 0 && c.Revision > from || part != "" && len(c.Changes) == 0 {
+			continue
+		}
+		if len(d.Rows) == revisionsPerPage {
+			d.Older = c.Revision
+			break
+		}
+		row := v.Row(c)
+		row.TakenBackBy = takenBackBy[c.Revision]
+		d.Rows = append(d.Rows, row)
 	}
 	return "History", d, nil
 }

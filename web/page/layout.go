@@ -40,6 +40,9 @@ func Templates(markup string) *template.Template {
 		"revision": revisionText, "unix": func(ns int64) time.Time { return time.Unix(0, ns) },
 		"role": diagnosis.RoleName, "revisions": diagnosis.Span,
 		"button": buttonLabel, "sections": diagnosis.Sections, "isConflict": repair.IsConflict, "copies": text.SavedCopies,
+		"tabs": tabs, "sameText": strings.EqualFold,
+		"styles": func() template.CSS { return template.CSS(styles) }, //nolint:gosec // an embedded file
+		"script": func() template.JS { return template.JS(script) },   //nolint:gosec // an embedded file
 	}).Parse(layout + markup))
 }
 
@@ -48,24 +51,18 @@ func (p *Page) Layout(w http.ResponseWriter, r *http.Request, s Screen) {
 	if p.node.Load() == nil {
 		_, _ = p.current(r.Context()) // if it fails, the header lacks the name of the node
 	}
-	var body, whole bytes.Buffer
-	err := s.Template.ExecuteTemplate(&body, s.Name, s.Data)
-	if err == nil {
-		err = p.template.ExecuteTemplate(&whole, "layout", struct {
-			Title  string
-			Node   *status.NodeStatus
-			Tabs   []tab
-			Styles template.CSS
-			Body   template.HTML
-		}{s.Title, p.node.Load(), tabs(s.Section), template.CSS(styles), template.HTML(body.String())}) //nolint:gosec // our own templates
-	}
-	if err != nil {
+	var body bytes.Buffer
+	if err := s.Template.ExecuteTemplate(&body, s.Name, s.Data); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
 	p.setHeaders(w)
 	w.WriteHeader(cmp.Or(s.Code, http.StatusOK))
-	_, _ = w.Write(whole.Bytes()) // fails when the client has left
+	_ = p.template.ExecuteTemplate(w, "layout", struct { // fails when the client has left
+		Screen
+		Node *status.NodeStatus
+		Body template.HTML
+	}{s, p.node.Load(), template.HTML(body.String())}) //nolint:gosec // our own templates
 }
 
 func (p *Page) setHeaders(w http.ResponseWriter) {

@@ -16,7 +16,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/browse"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/web/overview"
 )
 
@@ -39,7 +41,8 @@ const (
 	refreshInterval = time.Second // how often a node is asked at the most
 	pauseFactor     = 20          // times what a look has taken, until the next one
 	gatherTimeout   = 8 * time.Second
-	sendTimeout     = 10 * time.Second // for a browser that does not read
+	surveyTimeout   = 400 * time.Millisecond // for the held paths and saved copies of other nodes
+	sendTimeout     = 10 * time.Second       // for a browser that does not read
 )
 
 // Page is the handler of / and /events.
@@ -107,18 +110,7 @@ func (p *Page) Document(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the daemon does not answer: "+err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	data := struct {
-		Styles template.CSS
-		Script template.JS
-		Parts  map[string]template.HTML
-		Tabs   []tab
-	}{template.CSS(styles), template.JS(script), look, tabs("/")} //nolint:gosec // embedded files
-	var b bytes.Buffer
-	if err := p.template.ExecuteTemplate(&b, "document", data); err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	_, _ = w.Write(b.Bytes()) // fails when the client has left
+	_ = p.template.ExecuteTemplate(w, "document", look) // fails when the client has left
 }
 
 // Events sends each part of the page that changes, until the browser leaves.
@@ -160,9 +152,9 @@ func (p *Page) Events(w http.ResponseWriter, r *http.Request) {
 // current returns the present parts of the page. The browsers of an audience share one look at the node,
 // and a node that needs long for an answer is asked less often.
 func (p *Page) current(ctx context.Context) (map[string]template.HTML, error) {
-	a := &p.visitors
+	a, cluster := &p.visitors, browse.Source(publicCluster{p.source})
 	if ctx.Value(signedInKey{}) != nil {
-		a = &p.operators
+		a, cluster = &p.operators, p.source
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -175,7 +167,7 @@ func (p *Page) current(ctx context.Context) (map[string]template.HTML, error) {
 	var o *overview.Overview
 	if o, a.err = a.gatherer.Gather(ctx); a.err == nil {
 		p.node.Store(new(o.Status.Node))
-		a.look, a.err = p.render(o)
+		a.look, a.err = p.render(ctx, o, browse.Browser{Source: cluster})
 	}
 	now := time.Now()
 	a.until = now.Add(max(refreshInterval-50*time.Millisecond, pauseFactor*now.Sub(begun)))
@@ -187,11 +179,32 @@ type facts struct {
 	*overview.Overview
 	Picture picture
 	Charts  []chart
+
+	Finding status.Finding // see About
+	Held    browse.Survey[*pb.HeldItem]
+	Copies  browse.Survey[*pb.Conflict]
+	Changed func(revision uint64) overview.Revision // nil without the views, or if all is well
+}
+
+// About returns the data of the template that names the files of a finding.
+func (f facts) About(finding status.Finding) facts {
+	f.Finding = finding
+	return f
 }
 
 // render returns the inside of each part.
-func (p *Page) render(o *overview.Overview) (map[string]template.HTML, error) {
-	data := facts{o, draw(o), charts(o.LastHour())}
+func (p *Page) render(ctx context.Context, o *overview.Overview, b browse.Browser) (map[string]template.HTML, error) {
+	data := facts{Overview: o, Picture: draw(o), Charts: charts(o.LastHour())}
+	if p.source != nil && o.Verdict.Level != overview.Well {
+		ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+		defer cancel()
+		data.Held, _ = b.AllHeld(ctx, "", 1) // only the name of a node can be wrong
+		data.Copies, _ = b.AllConflicts(ctx, "", 1)
+		data.Changed = func(revision uint64) overview.Revision {
+			c, _ := b.Commit(manifest.Revision(revision)) // a revision that has left the history names no files
+			return overview.RevisionOf(c)
+		}
+	}
 	out := map[string]template.HTML{}
 	for _, id := range parts {
 		var b bytes.Buffer

@@ -2,13 +2,16 @@ package cli
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -70,4 +73,20 @@ func (a *app) showActions(actions []remote.Action) error {
 		return []string{stamp(x.Time.UnixNano()), x.Node, x.String(), x.Result, x.Command + because(x.Error)}
 	})
 	return a.printFacts(actions)
+}
+
+// recorded makes a command that needs no daemon record itself, unless the flag readOnly is set.
+func (a *app) recorded(cmd *cobra.Command, readOnly string) *cobra.Command {
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		dir := datadir.Dir(a.dataDir)
+		if file, missing := dir.ReadNode(); missing == nil && cmd.Flag(readOnly).Value.String() == "false" {
+			log := slog.New(slog.NewTextHandler(a.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+			journal := remote.Journal{Path: dir.Path("actions.log"), Node: file.Name, Logger: log}
+			end := journal.Begin(a.actor(), cmd.Name()+optional(" %s", strings.Join(args, " ")))
+			defer func() { end(err) }()
+		}
+		return run(cmd, args)
+	}
+	return cmd
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/top"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/status"
@@ -292,7 +293,7 @@ func TestStatusForPeople(t *testing.T) {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 	var b bytes.Buffer
 	writeStatus(&b, trouble(now), now)
-	golden(t, "status_trouble.txt", fold(b.String(), screenWidth))
+	golden(t, "status_trouble.txt", top.Fold(b.String(), screenWidth))
 
 	s := trouble(now)
 	s.Leader, s.Quorum, s.Ready = "n-1", true, true
@@ -303,7 +304,7 @@ func TestStatusForPeople(t *testing.T) {
 	s.CA.Replacing, s.CA.Expires = nil, now.Add(5*365*24*time.Hour)
 	b.Reset()
 	writeStatus(&b, s, now)
-	golden(t, "status_well.txt", fold(b.String(), screenWidth))
+	golden(t, "status_well.txt", top.Fold(b.String(), screenWidth))
 
 	s.Trees, s.Node.Role = nil, "witness"
 	b.Reset()

@@ -99,7 +99,9 @@ Take a gateway out of the load balancer while you work on it, and put it back:
 The cluster chooses its voters and its leader itself. To add a machine, run the
 command that this prints on it. With a dead member's name, it takes its place:
   gatesync token`},
-		{"disaster", "Backup and disaster", commands{a.backupCmd(), a.restoreClusterCmd(), a.recoverCmd()}, `
+		{"disaster", "Backup and disaster", commands{
+			a.recorded(a.backupCmd(), "check"), a.restoreClusterCmd(), a.recorded(a.recoverCmd(), "dry-run"),
+		}, `
 If most voters are lost for good, continue from a node that is left:
   gatesync recover
 If all machines are lost, restore-cluster needs the file that this writes:

@@ -89,15 +89,17 @@ func ownRules(reports []*pb.RulesReport, tree, key string) (rows []jsonRule) {
 func treeRuleRows(res *pb.RulesResponse, tree string) (rows []jsonRule) {
 	cluster, keys := rules.Of(res.GetRules(), tree), rules.Keys()
 	keys = lists.AppendNew(keys, slices.Sorted(maps.Keys(cluster))...) // a newer version may have set others
+	nodes := lists.Count(res.GetReports(), func(r *pb.RulesReport) bool { return rules.Find(r.GetOwn(), tree) != nil })
 	for _, key := range keys {
 		values, from := cluster[key], "cluster"
-		if values == nil {
+		own := ownRules(res.GetReports(), tree, key)
+		if values == nil && lists.Sum(own, func(r jsonRule) int { return len(r.Nodes) }) < max(1, nodes) { // the default counts somewhere
 			values, from = rules.Defaults()[key], "default"
 		}
 		for _, value := range values {
 			rows = append(rows, jsonRule{Tree: tree, Key: key, Value: value, From: from})
 		}
-		rows = append(rows, ownRules(res.GetReports(), tree, key)...)
+		rows = append(rows, own...)
 	}
 	return rows
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/top"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
@@ -89,7 +90,7 @@ func (a *app) showStatus(s status.Status) error {
 	var b strings.Builder
 	writeStatus(&b, s, time.Now())
 	columns, _ := strconv.Atoi(a.variable("COLUMNS")) // anything but a number means the default
-	out := fold(escapeControls(a.fromOtherNode(b.String())), max(columns, screenWidth))
+	out := top.Fold(escapeControls(a.fromOtherNode(b.String())), max(columns, screenWidth))
 	if a.colours() {
 		out = paintStatus(out)
 	}

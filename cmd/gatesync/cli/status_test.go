@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/top"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/status"
@@ -18,7 +19,7 @@ func TestFoldKeepsWordsAndCommandsWhole(t *testing.T) {
 		"Run `gatesync held -h`.": "Run\n  `gatesync held -h`.",
 		"日本語 日本語":                 "日本語\n  日本語",
 	} {
-		if got := fold(long, 12); got != want {
+		if got := top.Fold(long, 12); got != want {
 			t.Errorf("%q becomes %q, want %q", long, got, want)
 		}
 	}

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/mattn/go-runewidth"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/top"
 )
 
 // escapingWriter replaces control characters with visible escapes. Program.Run puts one in front
@@ -81,32 +81,11 @@ func (a *app) colours() bool {
 // screenWidth is the number of columns that the status and a line of progress fit.
 const screenWidth = 80
 
-var (
-	wordOrCommand = regexp.MustCompile(" *(`[^`]*`|[^ ])+")
-	lineLabel     = regexp.MustCompile(`^( +[!-] | +|\S+  +)`)
-)
-
-// fold breaks long lines between words, and indents the rest. A command stays whole, so that it can be pasted.
-func fold(s string, width int) string {
-	var out []string
-	for long := range strings.SplitSeq(s, "\n") {
-		line, indent := "", strings.Repeat(" ", max(2, len(lineLabel.FindString(long))))
-		for _, word := range wordOrCommand.FindAllString(long, -1) {
-			if line != "" && runewidth.StringWidth(line+word) > width {
-				out, line, word = append(out, line), indent, strings.TrimLeft(word, " ")
-			}
-			line += word
-		}
-		out = append(out, line)
-	}
-	return strings.Join(out, "\n")
-}
-
 // narrowTable prints a table. If that is wider than the screen, one column moves into a second table.
 func narrowTable(w io.Writer, head []string, rows [][]string, movable string) {
 	var whole strings.Builder
 	rows = append([][]string{head}, rows...)
-	if table(&whole, rows); fold(whole.String(), screenWidth) == whole.String() {
+	if table(&whole, rows); top.Fold(whole.String(), screenWidth) == whole.String() {
 		fmt.Fprint(w, whole.String())
 		return
 	}

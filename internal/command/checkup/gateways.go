@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
+	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
 )
@@ -38,9 +39,14 @@ func linkedFolders(cfg config.Config, visited []doctor.Tree) (found []doctor.Fin
 }
 
 // missingSafeguards names the command that gives the gateways of a node the defaults of a new set-up.
-func missingSafeguards(cfg config.Config) []doctor.Finding {
+func missingSafeguards(cfg config.Config) (found []doctor.Finding) {
 	arguments := ""
 	for _, t := range datadir.WithClusterRules(cfg).Trees {
+		if count := loss.PresetCount(t.Preset); count > 0 && t.MaxDelete == nil && cfg.Guard == config.Default().Guard {
+			what := fmt.Sprintf("the guard lets %d deletions pass, and only %d in a new tree of %s", cfg.Guard.MaxDelete.Count, count, t.Preset)
+			command := fmt.Sprintf("gatesync rules set --tree %s guard.max_delete.count=%d", t.Name, count)
+			found = append(found, treeNote(t.Name, what, command, cfg.DataDir))
+		}
 		if setup.KindOf(t) == "" {
 			continue
 		}
@@ -52,13 +58,15 @@ func missingSafeguards(cfg config.Config) []doctor.Finding {
 		}
 	}
 	if arguments == "" {
-		return nil
+		return found
 	}
-	return []doctor.Finding{{
-		Code: "doctor-trees", Severity: doctor.Note, Check: "trees",
-		What:   "this node lacks the settings that keep a mistake on one machine; adopt them when all nodes are upgraded",
-		Remedy: "`" + diagnosis.Localize(status.Finding{Command: "gatesync config set" + arguments}, cfg.DataDir).Command + "`",
-	}}
+	const what = "this node lacks the settings that keep a mistake on one machine; adopt them when all nodes are upgraded"
+	return append(found, treeNote("", what, "gatesync config set"+arguments, cfg.DataDir))
+}
+
+func treeNote(tree, what, command, dataDir string) doctor.Finding {
+	remedy := "`" + diagnosis.Localize(status.Finding{Command: command}, dataDir).Command + "`"
+	return doctor.Finding{Code: "doctor-trees", Severity: doctor.Note, Check: "trees", Subject: tree, What: what, Remedy: remedy}
 }
 
 // unlistedTests names the gateways' own tests that run in the sandbox, because the hook service's unit is older than the settings.
@@ -67,10 +75,8 @@ func unlistedTests(cfg config.Config, unitFile string) (found []doctor.Finding) 
 	tests := setup.GatewayTests(cfg.Trees)
 	for _, t := range cfg.Trees {
 		if test, ok := tests[t.Name]; ok && hookservice.Omits(string(unit), cfg.DataDir, t.Name, test) {
-			found = append(found, doctor.Finding{
-				Code: "doctor-trees", Severity: doctor.Note, Check: "trees", Subject: t.Name, Remedy: "`sudo gatesync up --service`",
-				What: "the check runs in the sandbox instead of like " + test.Unit + ", because gatesync's unit does not list it",
-			})
+			what := "the check runs in the sandbox instead of like " + test.Unit + ", because gatesync's unit does not list it"
+			found = append(found, treeNote(t.Name, what, "sudo gatesync up --service", ""))
 		}
 	}
 	return found

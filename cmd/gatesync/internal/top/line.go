@@ -1,6 +1,7 @@
 package top
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -64,54 +65,40 @@ func (l line) cut(width int) (out line) {
 	return out
 }
 
-// wrap fills lines with the words of a text. Commands in it are between backticks.
-func wrap(indent, text string, in style, width int) (lines []line) {
-	for paragraph := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {
-		words := strings.TrimLeft(paragraph, " ")
-		w := wrapper{indent: indent + paragraph[:len(paragraph)-len(words)], width: width}
-		for _, p := range overview.Pieces(words) {
-			s := in
-			if p.Command {
-				s = command
+var (
+	wordOrCommand = regexp.MustCompile(" *(`[^`]*`|[^ ])+")
+	lineLabel     = regexp.MustCompile(`^( +[!-] | +|\S+  +)`)
+)
+
+// Fold breaks long lines between words, and indents the rest. A command stays whole, so that it can be pasted.
+func Fold(s string, width int) string {
+	var out []string
+	for long := range strings.SplitSeq(s, "\n") {
+		line, indent := "", strings.Repeat(" ", max(2, len(lineLabel.FindString(long))))
+		for _, word := range wordOrCommand.FindAllString(long, -1) {
+			if line != "" && runewidth.StringWidth(line+word) > width {
+				out, line, word = append(out, line), indent, strings.TrimLeft(word, " ")
 			}
-			for i, part := range strings.Split(p.Text, " ") {
-				if i > 0 {
-					w.endWord()
-				}
-				w.word = append(w.word, span{part, s})
-			}
+			line += word
 		}
-		w.endWord()
-		lines = append(lines, append(w.lines, w.line)...)
+		out = append(out, line)
+	}
+	return strings.Join(out, "\n")
+}
+
+// wrap fills lines with the words of a text. Commands in it are between backticks. A line's first span is its indent.
+func wrap(indent, text string, in style, width int) (lines []line) {
+	text = indent + strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", "\n"+indent)
+	for folded := range strings.SplitSeq(Fold(text, width), "\n") {
+		if runewidth.StringWidth(folded) > width && strings.Contains(folded, "`") { // the screen would cut the command
+			lines = append(lines, wrap("", strings.ReplaceAll(folded, "`", ""), command, width)...)
+			continue
+		}
+		l := line{{folded[:len(folded)-len(strings.TrimLeft(folded, " "))], plain}}
+		for i, part := range strings.Split(strings.TrimLeft(folded, " "), "`") {
+			l = append(l, span{part, []style{in, command}[i%2]})
+		}
+		lines = append(lines, l)
 	}
 	return lines
-}
-
-// wrapper fills one paragraph.
-type wrapper struct {
-	indent string
-	width  int
-	lines  []line
-	line   line // the line that is being filled
-	used   int  // its width in columns
-	word   line // of one or more styles
-}
-
-func (w *wrapper) endWord() {
-	have := 0
-	for _, s := range w.word {
-		have += runewidth.StringWidth(s.text)
-	}
-	if have > 0 {
-		if w.line != nil && w.used+1+have > w.width {
-			w.lines, w.line = append(w.lines, w.line), nil
-		}
-		if w.line == nil {
-			w.line, w.used = line{{w.indent, plain}}, len(w.indent)
-		} else {
-			w.line, w.used = append(w.line, span{" ", plain}), w.used+1
-		}
-		w.line, w.used = append(w.line, w.word...), w.used+have
-	}
-	w.word = nil
 }

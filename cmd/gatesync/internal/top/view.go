@@ -124,9 +124,7 @@ func (v *view) waiting(w overview.Waiting) {
 	if w.What == "conflict" || w.What == "blocked" {
 		level = overview.Warning
 	}
-	lines := wrap("  ", w.What+": "+w.Why, plain, v.width)
-	lines[0][1].style = levelStyle[level] // the first word
-	v.lines = append(v.lines, lines...)
+	v.text("  ", w.What+": "+w.Why, levelStyle[level])
 	for _, p := range w.Paths {
 		v.add(span{"    " + overview.Name(p), plain})
 	}
@@ -134,7 +132,7 @@ func (v *view) waiting(w overview.Waiting) {
 		v.add(span{"    and " + overview.Count(more) + " more", quiet})
 	}
 	for _, way := range w.Ways {
-		v.text("    ", "`"+way.Command+"`  # "+way.Does, quiet)
+		v.text("    ", "`"+way.Command+"` # "+way.Does, quiet)
 	}
 }
 
