@@ -37,7 +37,7 @@ func TestAlertsFireForTheirFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, alert := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(string(rules), -1) {
-			all := append(alertFaults, certificateEnds(nil), onlyCopyDamaged, heldTree, rolloutPaused, standbyBlocked, mountLost)
+			all := append(alertFaults, certificateEnds(nil), onlyCopyDamaged, heldTree, rolloutPaused, takenBack, standbyBlocked, mountLost)
 			if !slices.ContainsFunc(all, func(f fault) bool { return strings.Contains(f.fires, alert[1]+" ") }) {
 				t.Errorf("no fault is made for %s", alert[1])
 			}
@@ -87,7 +87,7 @@ func TestAlertsFireForTheirFaults(t *testing.T) {
 			n.start()
 			n.waits()
 		}
-		c.alerts(rolloutRuns, rolloutPaused)
+		c.alerts(rolloutRuns, rolloutPaused, takenBack)
 	})
 }
 
@@ -228,6 +228,11 @@ var rolloutRuns = fault{"rollout runs", "", func(t *testing.T, c *cluster) func(
 var rolloutPaused = fault{"rollout paused", "GatesyncRolloutPaused ", func(_ *testing.T, c *cluster) func() {
 	c.nodes[0].must("rollout", "pause")
 	return func() { c.nodes[0].must("rollout", "resume") }
+}}
+
+var takenBack = fault{"change taken back", "GatesyncTakenBack ", func(_ *testing.T, c *cluster) func() {
+	c.nodes[0].must("rollout", "abort")
+	return nil
 }}
 
 // alerts makes one fault after the other, and mends it.

@@ -17,18 +17,18 @@ type emitFunc func(value float64, labels ...string)
 func metrics() []metric {
 	return []metric{
 		{"gatesync_build_info", []string{"version", "node", "name"},
-			"Always 1; the version is in the label.",
+			"Always 1.",
 			func(s State, emit emitFunc) { emit(1, s.Version, s.Node, s.Name) }},
 		perNode("gatesync_revision", "Newest committed revision known to this node.",
 			func(s State) float64 { return float64(s.Revision) }),
-		perNode("gatesync_quorum", "1 while a leader is known and answers, else 0.",
+		perNode("gatesync_quorum", "1 while a leader is known and answers.",
 			func(s State) float64 { return truth(s.Quorum) }),
-		perNode("gatesync_ready", "1 while /readyz says that the gateway should get traffic, else 0.",
+		perNode("gatesync_ready", "1 while /readyz answers 200.",
 			func(s State) float64 { return truth(s.Ready) }),
-		perNode("gatesync_notify_failing", "1 if the last notification of this node was not delivered, else 0.",
+		perNode("gatesync_notify_failing", "1 if this node's last notification was not delivered.",
 			func(s State) float64 { return truth(s.NotifyFailing) }),
 		{"gatesync_raft_state", []string{"state"},
-			"1 for the state that this node's Raft is in.",
+			"1 for this node's Raft state.",
 			func(s State, emit emitFunc) {
 				for _, state := range []string{"leader", "follower", "candidate", "shutdown"} {
 					emit(truth(s.Raft == state), state)
@@ -60,14 +60,14 @@ func metrics() []metric {
 			func(t Tree) float64 { return float64(t.Entries) }),
 		perTree("gatesync_held", "Paths with a held change.",
 			func(t Tree) float64 { return float64(t.Held) }),
-		perTree("gatesync_tree_edited", "Local edits that remain in a read-only tree (write: never).",
+		perTree("gatesync_tree_edited", "Local edits that remain in a read-only tree.",
 			func(t Tree) float64 { return float64(t.Edited) }),
-		perTree("gatesync_tree_repaired_total", "Local edits that were undone in a read-only tree (write: never).",
+		perTree("gatesync_tree_repaired_total", "Local edits that were undone in a read-only tree.",
 			func(t Tree) float64 { return float64(t.Repaired) }),
 		perTree("gatesync_check_refused", "Local edits that the tree's check refuses, and 1 more while it refuses what is committed.",
 			func(t Tree) float64 { return float64(t.Refused) }),
 		{"gatesync_rollout", []string{"tree", "state"},
-			"1 while a rollout is in this state, else 0: running, paused or taking back.",
+			"1 while a rollout is in this state: running, paused or taking back.",
 			func(s State, emit emitFunc) {
 				for _, t := range s.Trees {
 					for _, state := range []string{"running", "paused", "taking back"} {
@@ -77,12 +77,12 @@ func metrics() []metric {
 			}},
 		perTree("gatesync_taken_back_timestamp_seconds", "When a change was last taken back; 0 if none of the last 1,000 was.",
 			func(t Tree) float64 { return float64(t.TakenBack) }),
-		perTree("gatesync_loaded_revision", "Revision whose files the gateway has loaded: apply has succeeded with them.",
+		perTree("gatesync_loaded_revision", "Revision with which apply last succeeded.",
 			func(t Tree) float64 { return float64(t.Loaded) }),
-		perTree("gatesync_healthy_revision", "Revision with whose files the gateway was last found healthy.",
+		perTree("gatesync_healthy_revision", "Revision with which health last succeeded.",
 			func(t Tree) float64 { return float64(t.Healthy) }),
 		{"gatesync_hook_failed", []string{"tree", "hook"},
-			"1 if the last run of a hook failed, else 0.",
+			"1 if the last run of a hook failed.",
 			func(s State, emit emitFunc) {
 				for _, t := range s.Trees {
 					for hook, failed := range t.FailedHooks {
@@ -94,7 +94,7 @@ func metrics() []metric {
 			func(t Tree) float64 { return float64(t.Conflicts) }),
 		perTree("gatesync_lost_edits", "Conflicts: saved copies of edits that lost against another change.",
 			func(t Tree) float64 { return float64(t.LostEdits) }),
-		perTree("gatesync_rejected", "Paths that the gateway beside this node rejected.",
+		perTree("gatesync_rejected", "Paths that this gateway rejected.",
 			func(t Tree) float64 { return float64(t.Rejected) }),
 		perTree("gatesync_busy", "Paths that a program is writing.",
 			func(t Tree) float64 { return float64(t.Busy) }),
@@ -112,14 +112,14 @@ func metrics() []metric {
 			func(t Tree) float64 { return float64(t.Watched) }),
 		perTree("gatesync_tree_event_overflows_total", "How often file events were lost and the tree was scanned instead.",
 			func(t Tree) float64 { return float64(t.Overflows) }),
-		perNode("gatesync_data_free_bytes", "Free space on the data directory's disk.",
+		perNode("gatesync_data_free_bytes", "Free space on the data disk.",
 			func(s State) float64 { return float64(s.Data.Free) }),
-		perNode("gatesync_data_reserve_bytes", "Space on the data directory's disk below which no content is taken.",
+		perNode("gatesync_data_reserve_bytes", "Space on the data disk below which no content is taken.",
 			func(s State) float64 { return float64(s.Data.Reserve) }),
-		perNode("gatesync_data_trouble", "1 while the data directory's disk is full or hangs.",
+		perNode("gatesync_data_trouble", "1 while the data disk is full or hangs.",
 			func(s State) float64 { return truth(s.Data.Trouble) }),
 		{"gatesync_proposals_total", []string{"result"},
-			"Changes proposed by this node, by result.",
+			"Changes proposed by this node.",
 			func(s State, emit emitFunc) {
 				for result, n := range s.Proposals {
 					emit(float64(n), result)
@@ -137,7 +137,7 @@ func metrics() []metric {
 			func(s State) float64 { return float64(s.Blobs.Mended) }),
 		perNode("gatesync_blobs_lost", "Blobs damaged here that no other member has.",
 			func(s State) float64 { return float64(s.Blobs.Lost) }),
-		perNode("gatesync_scrub_bytes_total", "Bytes of content that the scrub of the blob store has read.",
+		perNode("gatesync_scrub_bytes_total", "Bytes that the scrub has read.",
 			func(s State) float64 { return float64(s.Blobs.Scrubbed) }),
 		perNode("gatesync_scrub_passes_total", "Complete passes of the scrub.",
 			func(s State) float64 { return float64(s.Blobs.Scrubs) }),
@@ -149,21 +149,21 @@ func metrics() []metric {
 				}
 			}},
 		{"gatesync_carrier_bytes_total", []string{"carrier", "direction"},
-			"Bytes of content by carrier and direction.",
+			"Bytes of content carried.",
 			func(s State, emit emitFunc) {
 				for _, c := range s.Carriers {
 					emit(float64(c.Whole.Sent+c.Deltas.Sent), c.Name, "sent")
 					emit(float64(c.Whole.Received+c.Deltas.Received), c.Name, "received")
 				}
 			}},
-		perEncoding("gatesync_carrier_content_bytes_total", "Bytes of content by carrier, direction and encoding (whole, delta).",
+		perEncoding("gatesync_carrier_content_bytes_total", "Bytes of content, whole or as delta.",
 			func(m Moved) (sent, received uint64) { return m.Sent, m.Received }),
-		perEncoding("gatesync_carrier_wire_bytes_total", "Bytes transferred for content by carrier, direction and encoding (whole, delta).",
+		perEncoding("gatesync_carrier_wire_bytes_total", "Bytes transferred for content, whole or as delta.",
 			func(m Moved) (sent, received uint64) { return m.SentWire, m.ReceivedWire }),
 		perTarget("gatesync_target_revision", "Revision that a target certainly has, as its pusher last reported.",
 			func(t Target) float64 { return float64(t.Revision) }),
 		perTarget("gatesync_target_current",
-			"1 while a target has everything that is committed; 0 during a push, and while it cannot be reached or refuses.",
+			"1 while a target has every revision; 0 during a push or a failure.",
 			func(t Target) float64 { return truth(t.Current) }),
 		perTarget("gatesync_target_held", "Paths that were created at a target and are held there.",
 			func(t Target) float64 { return float64(t.Held) }),

@@ -14,13 +14,13 @@ import (
 // The page of all metrics matches the code.
 func TestManualListsTheMetrics(t *testing.T) {
 	var page strings.Builder
-	page.WriteString("| metric | meaning | labels |\n| --- | --- | --- |\n")
+	page.WriteString("| metric | meaning |\n| --- | --- |\n")
 	for _, m := range metrics() {
 		labels := ""
 		if len(m.labels) > 0 {
-			labels = "`" + strings.Join(m.labels, "`, `") + "`"
+			labels = "{" + strings.Join(m.labels, ",") + "}"
 		}
-		fmt.Fprintf(&page, "| `%s` | %s | %s |\n", m.name, strings.TrimSuffix(m.help, "."), labels)
+		fmt.Fprintf(&page, "| `%s%s` | %s |\n", m.name, labels, strings.TrimSuffix(m.help, "."))
 	}
 	docpage.Check(t, "../docs/findings.md", "metrics", page.String())
 }

@@ -91,5 +91,6 @@ func narrowTable(w io.Writer, head []string, rows [][]string, movable string) {
 	}
 	i := slices.Index(head, movable)
 	table(w, listOf(rows, func(row []string) []string { return slices.Concat(row[:i], row[i+1:]) }))
+	fmt.Fprintln(w)
 	table(w, listOf(rows, func(row []string) []string { return []string{row[0], row[i]} }))
 }

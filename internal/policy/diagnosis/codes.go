@@ -10,13 +10,13 @@ const (
 	Removed Code = "removed"
 	// another node claims, without proof, that the cluster was recovered without this node
 	RecoveryClaimed Code = "recovery-claimed"
-	// the disk of the data directory is full, read-only or hangs
+	// the data disk is full, read-only or hangs
 	DataDisk Code = "data-disk"
 	// a background task makes no progress
 	Stuck Code = "stuck"
-	// the daemon's memory limit is too low for its number of files
+	// the memory limit is too low for the files
 	LowMemory Code = "low-memory"
-	// the daemon has just started and is replaying its log, so its figures are stale
+	// the daemon is replaying its log, so its figures are stale
 	ReadingLog Code = "reading-log"
 	// `/readyz` answers 503, so load balancers send no traffic
 	NotReady Code = "not-ready"
@@ -40,9 +40,9 @@ const (
 const (
 	// too few voters are reachable to elect a leader
 	NoQuorum Code = "no-quorum"
-	// a majority of the voters is reachable but has not elected a leader yet
+	// most voters answer but have not elected a leader yet
 	NoLeader Code = "no-leader"
-	// the others have a leader, but this node has no contact with it
+	// this node cannot hear the cluster's leader
 	LeaderUnreachable Code = "leader-unreachable"
 	// the other voters are running, but this machine cannot connect to a majority; only in `doctor`
 	VotersUnreachable Code = "voters-unreachable"
@@ -52,11 +52,11 @@ const (
 	SingleNode Code = "single-node"
 	// a note for a pair with one voter; a warning if two nodes vote, because changes then need both
 	TwoVoters Code = "two-voters"
-	// the number of voters is even, which tolerates no additional failure; only in `doctor`
+	// an even number of voters tolerates no additional failure; only in `doctor`
 	EvenVoters Code = "even-voters"
 	// names the node or the zone whose failure would end the quorum; only in `doctor`
 	SingleFailure Code = "single-failure"
-	// members with an older version keep the cluster on an old log format
+	// older members keep the cluster on an old log format
 	OldFormat Code = "old-format"
 	// [the list leads to another cluster](design/starting.md), or one with the same id runs, as after `restore-cluster`
 	TwoClusters Code = "two-clusters"
@@ -72,7 +72,7 @@ const (
 	MemberReplaced Code = "member-replaced"
 	// it reaches this node, but this node does not reach it
 	MemberOneWay Code = "member-one-way"
-	// it has no contact with a leader, although the cluster has one
+	// it cannot hear the cluster's leader
 	MemberNoLeader Code = "member-no-leader"
 	// its `/readyz` answers 503
 	MemberNotReady Code = "member-not-ready"
@@ -90,9 +90,9 @@ const (
 	MemberShare Code = "member-share"
 	// its state differs from the cluster's and is being rebuilt
 	MemberDiverged Code = "member-diverged"
-	// it lacks content that no reachable member has; also reported for this node
+	// it lacks content that no reachable member has; also for this node
 	ContentUnavailable Code = "content-unavailable"
-	// it lacks content and is fetching it; also reported for this node
+	// it lacks content and is fetching it; also for this node
 	ContentFetching Code = "content-fetching"
 	// its clock differs from this node's
 	ClockSkew Code = "clock-skew"
@@ -102,7 +102,7 @@ const (
 const (
 	// its directory is missing, not mounted or unresponsive
 	TreeUnusable Code = "tree-unusable"
-	// its disk has less free space than the reserve
+	// its disk is below the reserve
 	TreeDiskFull Code = "tree-disk-full"
 	// it is more than 5 seconds behind the cluster
 	TreeBehind Code = "tree-behind"
@@ -110,7 +110,7 @@ const (
 	TreeOnHold Code = "tree-on-hold"
 	// `gatesync deploy` keeps its changes on this node, or is putting it back
 	TreeDeploying Code = "tree-deploying"
-	// information about the tree; no action is needed
+	// information about the tree
 	TreeNotice Code = "tree-notice"
 	// local changes are [held](undoing.md#held-changes) until you decide
 	PathsHeld Code = "paths-held"
@@ -124,7 +124,7 @@ const (
 	PathsRejected Code = "paths-rejected"
 	// edits lost against other changes, and were saved as copies
 	Conflicts Code = "conflicts"
-	// a join, `restore` or a setting has left [saved copies](undoing.md#saved-copies); no action is needed
+	// a join, `restore` or a setting has left [saved copies](undoing.md#saved-copies)
 	SavedCopies Code = "saved-copies"
 	// local edits could not be committed yet
 	EditsUncommitted Code = "edits-uncommitted"
@@ -188,7 +188,7 @@ const (
 	CertificateExpiring Code = "certificate-expiring"
 	// the CA expires within 180 days
 	CAExpiring Code = "ca-expiring"
-	// the CA rotation is waiting for members that are offline
+	// the CA rotation waits for offline members
 	CARotationWaits Code = "ca-rotation-waits"
 )
 

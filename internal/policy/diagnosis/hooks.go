@@ -108,7 +108,7 @@ func Gateway(t status.TreeStatus) string {
 	if r == nil || r.Placed == 0 && r.Apply == nil && r.Health == nil && !r.Busy {
 		return ""
 	}
-	return fmt.Sprintf("revision %s is on disk, the gateway has loaded %s and was last healthy with %s",
+	return fmt.Sprintf("revision %s is on disk, %s is loaded, %s was last healthy",
 		text.Count(r.Placed), text.Count(r.Loaded), text.Count(r.Healthy))
 }
 
