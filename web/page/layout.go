@@ -51,18 +51,20 @@ func (p *Page) Layout(w http.ResponseWriter, r *http.Request, s Screen) {
 	if p.node.Load() == nil {
 		_, _ = p.current(r.Context()) // if it fails, the header lacks the name of the node
 	}
-	var body bytes.Buffer
-	if err := s.Template.ExecuteTemplate(&body, s.Name, s.Data); err != nil {
+	var body, whole bytes.Buffer
+	err := s.Template.ExecuteTemplate(&body, s.Name, s.Data)
+	frame := struct {
+		Screen
+		Node *status.NodeStatus
+		Body template.HTML
+	}{s, p.node.Load(), template.HTML(body.String())} //nolint:gosec // our own templates
+	if err = cmp.Or(err, p.template.ExecuteTemplate(&whole, "layout", frame)); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
 	p.setHeaders(w)
 	w.WriteHeader(cmp.Or(s.Code, http.StatusOK))
-	_ = p.template.ExecuteTemplate(w, "layout", struct { // fails when the client has left
-		Screen
-		Node *status.NodeStatus
-		Body template.HTML
-	}{s, p.node.Load(), template.HTML(body.String())}) //nolint:gosec // our own templates
+	_, _ = w.Write(whole.Bytes()) // in one call, for sessionWriter; it fails when the client has left
 }
 
 func (p *Page) setHeaders(w http.ResponseWriter) {

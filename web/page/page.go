@@ -110,7 +110,7 @@ func (p *Page) Document(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the daemon does not answer: "+err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	_ = p.template.ExecuteTemplate(w, "document", look) // fails when the client has left
+	p.Layout(w, r, Screen{Section: "/", Template: p.template, Name: "overview", Data: look})
 }
 
 // Events sends each part of the page that changes, until the browser leaves.
