@@ -59,14 +59,6 @@ func (r *Root) inheritStaged(stage int, name string, dirfd int, base string) err
 	})
 }
 
-// inheritNew is inheritStaged for a name that nothing in dirfd has.
-func (r *Root) inheritNew(stage int, name string, dirfd int, base string) error {
-	if dir, err := fstat(dirfd); err == nil && r.lacksNothing(stage, name, dir, procPath(dirfd)+"/.") {
-		return nil
-	}
-	return r.inheritStaged(stage, name, dirfd, base)
-}
-
 // lacksNothing reports whether what is staged certainly has all that it could inherit from the file or
 // directory like, which is at path. That is the usual case, and takes few system calls.
 func (r *Root) lacksNothing(stage int, name string, like Stat, path string) bool {

@@ -40,13 +40,17 @@ func (r *Root) Place(name string, p manifest.Path) error {
 // PlaceNew implements Mover.
 func (r *Root) PlaceNew(name string, p manifest.Path) (st Stat, err error) {
 	err = r.both("place", p, name, func(stage, dirfd int, base string) error {
-		if err := r.inheritNew(stage, name, dirfd, base); err != nil {
-			return err
+		lstat := lstatat
+		if dir, err := fstat(dirfd); err != nil || !r.lacksNothing(stage, name, dir, procPath(dirfd)+"/.") {
+			if err := r.inheritStaged(stage, name, dirfd, base); err != nil {
+				return err
+			}
+			lstat = lstatWithMask // it may have inherited an access list
 		}
 		if err := moveNew(stage, name, dirfd, base); err != nil {
 			return err
 		}
-		st, _ = lstatat(dirfd, base) // the file is in place, whatever has become of it since
+		st, _ = lstat(dirfd, base) // the file is in place, whatever has become of it since
 		return nil
 	})
 	return st.on(r.host), err
