@@ -56,10 +56,16 @@ func listKept(dataDir string, skip func(tree string) bool) (list []KeptItem, err
 	return list, nil
 }
 
+// KeptData is saved content in any of the stores of a target.
+type KeptData interface {
+	Open() (io.ReadCloser, error)
+	Drop() error
+}
+
 // KeptCopy is a KeptItem with its content, which is a saved.File if `gatesync rsync` has saved it.
 type KeptCopy struct {
 	KeptItem
-	saved.Copy
+	KeptData
 }
 
 // FindKept returns the copies that have these ids, or that runs with these ids have saved. Without ids it returns
@@ -95,7 +101,7 @@ func FindKept(dataDir string, ids ...string) (list []KeptCopy, err error) {
 }
 
 // withKept calls use with the one copy that an id names.
-func withKept(dataDir, id string, use func(saved.Copy) error) error {
+func withKept(dataDir, id string, use func(KeptData) error) error {
 	list, err := FindKept(dataDir, id)
 	if len(list) != 1 {
 		return cmp.Or(err, fmt.Errorf("%q: %w", id, worktree.ErrNoConflict))
@@ -114,7 +120,7 @@ func Kept(dataDir string) (list []KeptItem, err error) {
 
 // KeptContent writes the content of a conflict to w. It fails while a push is running.
 func KeptContent(dataDir, id string, w io.Writer) error {
-	return withKept(dataDir, id, func(c saved.Copy) error {
+	return withKept(dataDir, id, func(c KeptData) error {
 		r, err := c.Open()
 		if err != nil {
 			return err
@@ -125,9 +131,9 @@ func KeptContent(dataDir, id string, w io.Writer) error {
 }
 
 // DropKept deletes a conflict. The next push deletes its content.
-func DropKept(dataDir, id string) error { return withKept(dataDir, id, saved.Copy.Drop) }
+func DropKept(dataDir, id string) error { return withKept(dataDir, id, KeptData.Drop) }
 
-// pushConflict is a saved.Copy in the records and the blob store of pushes.
+// pushConflict is a KeptData in the records and the blob store of pushes.
 type pushConflict struct {
 	KeptItem
 	dataDir string

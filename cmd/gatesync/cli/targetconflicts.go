@@ -68,7 +68,7 @@ func (a *app) restoreKept(ctx context.Context, list []target.KeptCopy) (restored
 	var files []saved.File
 	for _, k := range list {
 		err := errors.New("the next push would undo that; add its content to the source")
-		if f, ok := k.Copy.(saved.File); f.Batch.Run != "" {
+		if f, ok := k.KeptData.(saved.File); f.Batch.Run != "" {
 			inBatches, files = append(inBatches, k), append(files, f)
 			continue
 		} else if ok {

@@ -15,12 +15,6 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// Copy is saved content in any of the stores of a target. File implements it.
-type Copy interface {
-	Open() (io.ReadCloser, error)
-	Drop() error
-}
-
 // File describes a saved file or link.
 type File struct {
 	ID     string    `json:"-"`
