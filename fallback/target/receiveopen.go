@@ -70,7 +70,8 @@ func (r *Receiver) open(tree config.Tree, listed *listedRoot, hello *pb.PushHell
 		t, err = worktree.OpenTarget(cfg, order, hello.GetFresh() || missing)
 		// A cluster refills a directory that was replaced, but no mount point whose file system is missing.
 		// A push of the larger tree may have replaced a subdirectory.
-		if errors.Is(err, worktree.ErrRootBare) && (hello.GetEpoch() > 0 || r.cfg.Subdirectory) && worktree.CheckRemoved(records, tree.Path) == nil {
+		if errors.Is(err, worktree.ErrRootBare) && (hello.GetEpoch() > 0 || r.cfg.Subdirectory) &&
+			worktree.CheckRemoved(records, tree.Path) == nil {
 			r.cfg.Log.Warn("the directory was replaced, so it is filled again", "path", tree.Path)
 			t, err = worktree.OpenTarget(cfg, order, true)
 		}

@@ -110,6 +110,9 @@ the file. The others wait for that file, and all keep its token valid.`,
 		}
 		a.daemon.trial = f.changed && len(f.plans) > 0
 		defer periodic.InBackground(cmd.Context(), func(ctx context.Context) { a.offerSecret(ctx, f.secret) })()
+		if cfg, err := a.load(nil); err == nil && f.joined && isTerminal(a.Stderr) { // only for its progress
+			defer periodic.InBackground(cmd.Context(), func(ctx context.Context) { _ = a.finishJoin(ctx, cfg) })()
+		}
 		if f.tokenFile != "" {
 			self, _ := datadir.Dir(a.dataDir).ReadNode() // the start of the daemon reports a failure
 			file := tokenFile{path: f.tokenFile, create: len(f.members) == 0 || !self.Joiner}
