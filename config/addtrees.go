@@ -14,14 +14,22 @@ import (
 
 // AddTrees adds trees to the settings file. Everything else in the file stays as it is. Nothing is
 // written if the new settings are not valid.
-func AddTrees(dataDir string, trees []Tree) error {
-	return editSettings(dataDir, func(text []byte) (_ []byte, err error) {
+func AddTrees(dataDir string, trees []Tree) error { return Edit(dataDir, trees, nil, false) }
+
+// Edit is AddTrees and SetAll in one step. A dry run only checks the result.
+func Edit(dataDir string, trees []Tree, pairs [][2]string, dryRun bool) error {
+	return editSettings(dataDir, func(old []byte) (text []byte, err error) {
+		text = old
 		for _, t := range slices.Backward(trees) {
 			if text, err = withTree(text, t); err != nil {
 				return nil, err
 			}
 		}
-		return text, nil
+		if text, err = withValues(text, pairs); err != nil || !dryRun {
+			return text, err
+		}
+		_, _, err = Check(text, Path(dataDir), dataDir, Source{})
+		return old, err
 	})
 }
 

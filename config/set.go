@@ -24,9 +24,7 @@ func Set(dataDir, key, value string) error {
 }
 
 // SetAll is Set for several pairs of key and value. It writes all of them or none.
-func SetAll(dataDir string, pairs [][2]string) error {
-	return editSettings(dataDir, func(text []byte) ([]byte, error) { return withValues(text, pairs) })
-}
+func SetAll(dataDir string, pairs [][2]string) error { return Edit(dataDir, nil, pairs, false) }
 
 func withValues(text []byte, pairs [][2]string) (_ []byte, err error) {
 	for _, pair := range pairs {

@@ -41,9 +41,13 @@ func (n *process) reloadOnSignal(ctx context.Context) error {
 
 // reportSettings answers `gatesync config`. With reload, it returns when the trees run with the new settings.
 func (n *replication) reportSettings(reload bool) (s status.Settings, err error) {
-	if !reload {
+	if reload {
+		n.supervisors.Announce(context.Background()) // only a tree that was announced can end
+		s, err = n.reload()
+	} else {
 		s, err = n.settings.report(false)
-	} else if s, err = n.reload(); err == nil {
+	}
+	if reload && err == nil {
 		err = n.supervisors.Await(context.Background()) // it has its own timeout
 		n.supervisors.Announce(context.Background())
 	}

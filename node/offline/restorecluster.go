@@ -99,6 +99,9 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	}
 	for _, t := range state.Machine.Trees() {
 		file.Trees = append(file.Trees, datadir.TreeFile{Name: t.Name, ID: t.ID, Generation: t.Generation})
+		if !slices.ContainsFunc(cfg.Trees, func(own config.Tree) bool { return own.Name == t.Name }) {
+			made.Without = append(made.Without, t.Name)
+		}
 	}
 	return made, sum, finish(d, cfg, missing, file)
 }

@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -57,15 +56,14 @@ func (s *state) inUse(tree string) bool {
 	return false
 }
 
-// endTree drops the rules of a tree and commits the deletion of its paths, so that only the history has its content.
+// endTree commits the deletion of all paths, so that only the history has their content. The rules stay, because the
+// same directory may be added again, with the secrets that they ignore.
 func (s *state) endTree(t *tree, by *pb.Member, now int64) {
 	var changes []manifest.Change
 	for p, n := range t.nodes.All {
 		changes = append(changes, manifest.Change{Path: p, Expect: n.Revision})
 	}
 	about := manifest.Commit{Time: now, Message: "the tree has ended, because its last node has removed it"}
-	about = s.commitApplied(t, s.applied(t, by.GetId(), changes), "gatesync", about)
+	s.commitApplied(t, s.applied(t, by.GetId(), changes), "gatesync", about)
 	t.ended, t.rollout = true, nil
-	id, version := fmt.Sprint("end-", about.Revision), lists.OfTree(s.rules.GetTrees(), about.Tree).GetVersion()
-	s.putRules(&pb.PutRules{Tree: about.Tree, Id: id, Expected: version, Author: "gatesync", Node: by.GetName()}, now)
 }

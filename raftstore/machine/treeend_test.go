@@ -57,7 +57,7 @@ func TestEndedTreeKeepsItsHistoryAndFreesItsName(t *testing.T) {
 	for _, cmd := range []*pb.Command{rule, having("n-3"), having("n-1")} {
 		mustDo(t, m, cmd)
 	}
-	if h := m.History("server", 0, 0); len(m.Trees()) != 0 || len(h) != 2 || len(m.Rules().GetTrees()[0].GetRules()) != 0 {
+	if h := m.History("server", 0, 0); len(m.Trees()) != 0 || len(h) != 2 || len(m.Rules().GetTrees()[0].GetRules()) != 1 {
 		t.Errorf("trees %v, history %v, rules %v", m.Trees(), h, m.Rules())
 	}
 	wantCode(t, m.Apply(propose(changeset(2, manifest.PerPath, write("late", 0, dir)))), CodeUnknownTree)

@@ -26,7 +26,6 @@ func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.S
 	text, _ := smallfile.Read(config.Path(a.dataDir), smallfile.Settings) // edit reports a file that cannot be read
 	before, beforeKeys, invalid := config.Explain(a.dataDir, config.Source{})
 	if err := edit(); err != nil {
-		_ = config.Restore(a.dataDir, text) // of an edit in several steps
 		return s, false, err
 	}
 	after, afterKeys, err := config.Explain(a.dataDir, config.Source{})

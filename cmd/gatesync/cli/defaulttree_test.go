@@ -21,7 +21,7 @@ func testOnlyTreeOfTheNodeNeedsNoName(t testing.TB) {
 	s.want(s.command("trees", "add", "certs="+t.TempDir()), exitDone, "certs")
 	s.want(s.command("wait"), exitDone, "revision")
 	s.want(s.command("publish", "--from", release, "."), exitFailed, "choose a tree")
-	s.want(s.command("trees", "remove", "certs"), exitDone, "the cluster keeps the tree")
+	s.want(s.command("trees", "remove", "certs"), exitDone, "no file was deleted")
 	s.want(s.command("why", "api.xml"), exitDone, "in tree conf")
 	s.want(s.command("publish", "--from", release, "."), exitDone, "published")
 	s.want(s.command("cat", "--tree", "conf", "api.xml"), exitDone, "first")

@@ -63,14 +63,17 @@ func (a *app) printCreated(made offline.Made) {
 	a.printAddress(made)
 }
 
-// printAddress prints the address of the node and the directories that were
-// created.
+// printAddress prints the address of the node, the trees that it lacks, and the directories that were created.
 func (a *app) printAddress(made offline.Made) {
 	fmt.Fprintf(a.textOut(), "other nodes reach it at %s", made.Address)
 	if made.Guessed {
 		fmt.Fprint(a.textOut(), " (if that is wrong, set `advertise` in gatesync.yaml)")
 	}
 	fmt.Fprintln(a.textOut())
+	for _, name := range made.Without {
+		fmt.Fprintf(a.Stderr, "warning: this node does not get tree %[1]s; if its gateway needs it, run `gatesync trees add %[1]s=PATH%[2]s`\n",
+			name, a.dataDirFlag())
+	}
 	for _, dir := range made.Created {
 		fmt.Fprintf(a.textOut(), "created the directory %s, which did not exist\n", dir)
 	}

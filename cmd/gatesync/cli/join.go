@@ -174,10 +174,6 @@ func (a *app) printJoined(made offline.Made) {
 	for _, t := range made.Found {
 		fmt.Fprintf(a.textOut(), "tree %s is in %s, as on that member\n", t.Name, t.Path)
 	}
-	for _, name := range made.Without {
-		fmt.Fprintf(a.Stderr, "warning: this node does not get tree %[1]s; if its gateway needs it, run `gatesync trees add %[1]s=PATH%[2]s`\n",
-			name, a.dataDirFlag())
-	}
 	for _, r := range made.Rules {
 		fmt.Fprintf(a.textOut(), "tree %s has the rules of the cluster: %s\n",
 			r.Tree, strings.Join(append([]string{"preset " + r.Preset}, r.Ignore...), ", ignore "))

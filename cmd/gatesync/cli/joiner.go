@@ -104,7 +104,7 @@ func (a *app) dryJoin(cmd *cobra.Command, f *joinFlags, members []string, tokenF
 	}
 	previews, err := up.PreviewJoin(cmd.Context(), o, rulesOnDisk)
 	switch {
-	case errors.Is(err, up.ErrNoListing) && len(f.requests) > 0: // the plan needs no cluster
+	case errors.Is(err, up.ErrNoListing) && (len(f.requests) > 0 || f.prepared): // the plan needs no cluster
 		fmt.Fprintf(a.Stderr, "warning: %v\n", err)
 	case errors.Is(err, up.ErrNoToken):
 		return usage(cmd, err)

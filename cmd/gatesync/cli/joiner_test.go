@@ -107,7 +107,7 @@ func TestAddedGatewaysHaveSafeguards(t *testing.T) {
 		for _, first := range []bool{true, false} {
 			r := up.Request{Gateways: []setup.Request{{Kind: "nginx"}}, Plans: []setup.Plan{{Trees: []config.Tree{want}}}}
 			due, _, err := r.Compare(datadir.Dir(a.dataDir), nil, nil, false)
-			if err = errors.Join(err, up.Write(a.dataDir, due)); err != nil {
+			if err = errors.Join(err, up.Write(a.dataDir, due, false)); err != nil {
 				t.Fatal(err)
 			}
 			cfg, err := a.load(nil)

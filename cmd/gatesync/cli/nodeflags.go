@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/setting"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/manifest"
@@ -58,6 +59,7 @@ func (f *nodeFlags) add(cmd *cobra.Command) {
 // request returns what the given flags ask for.
 func (f *nodeFlags) request(cmd *cobra.Command, a *app) (r up.Request, err error) {
 	r = up.Request{Settings: map[string]string{}, Gateways: f.requests, Health: f.health}
+	r.Roles = lists.Filter([]string{"witness", "observer"}, cmd.Flags().Changed)
 	cfg := &f.settings
 	for _, path := range []*string{&cfg.Share, &cfg.TLS.CA, &cfg.TLS.Cert, &cfg.TLS.Key} {
 		// Earlier releases looked for a relative certificate only in the data directory, so that place comes first.
@@ -151,12 +153,14 @@ func treeMissing(cmd *cobra.Command) error {
 }
 
 // inUse reports whether a program listens on an address of this machine.
-func (a *app) inUse(address string) bool {
+func (a *app) inUse(address string) bool { return errors.Is(a.tryListen(address), syscall.EADDRINUSE) }
+
+func (a *app) tryListen(address string) error {
 	l, err := a.host.Listen("tcp", address)
 	if err == nil {
 		_ = l.Close()
 	}
-	return errors.Is(err, syscall.EADDRINUSE)
+	return err
 }
 
 // hostName returns the first part of this machine's name as a name for a node, or "" if the

@@ -141,7 +141,7 @@ func (a *app) addTreeAgain(ctx context.Context, t config.Tree) error {
 	cfg, err := a.load(nil)
 	changes := up.Request{Trees: []config.Tree{t}}.TreeChanges(cfg)
 	if err == nil {
-		_, _, err = a.changeSettings(ctx, func() error { return up.Write(a.dataDir, changes) })
+		_, _, err = a.changeSettings(ctx, func() error { return up.Write(a.dataDir, changes, false) })
 	}
 	if err != nil {
 		return err
@@ -177,23 +177,26 @@ A tree with saved copies is refused, because the node would not keep their conte
 	cmd.Flags().BoolVar(&force, "force", false, "remove the tree even if it has saved copies")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]
+		remove := func() error { return config.RemoveTree(a.dataDir, name) }
 		if cfg, err := a.load(nil); err == nil && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Name == name }) {
-			fmt.Fprintf(a.textErr(), "this node has no tree %q\n", name)
-			return a.showEditedTree(cmd.Context(), name, false)
+			fmt.Fprintf(a.textErr(), "gatesync.yaml has no tree %q\n", name)
+			remove = func() error { return nil } // the daemon may still have it
 		}
 		if !force {
 			if err := a.checkNoConflicts(cmd.Context(), name); err != nil {
 				return err
 			}
 		}
-		_, running, err := a.changeSettings(cmd.Context(), func() error { return config.RemoveTree(a.dataDir, name) })
+		s, running, err := a.changeSettings(cmd.Context(), remove)
 		switch {
 		case err != nil:
 			return err
-		case a.json:
-			return a.showEditedTree(cmd.Context(), name, true)
+		case a.json || !*s.Changed:
+			return a.showEditedTree(cmd.Context(), name, *s.Changed)
 		case !running:
 			fmt.Fprintf(a.Stdout, "tree %s is removed from gatesync.yaml; no file was deleted\n", name)
+		case !slices.ContainsFunc(s.ClusterTrees, func(t status.ClusterTree) bool { return t.Name == name }):
+			fmt.Fprintf(a.Stdout, "tree %s has ended; no file was deleted, and `gatesync log --tree %[1]s` has its history\n", name)
 		default:
 			fmt.Fprintf(a.Stdout, "removed tree %s here; no file was deleted, and the cluster keeps the tree while another node has it\n", name)
 		}

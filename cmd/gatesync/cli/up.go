@@ -87,7 +87,13 @@ the file. The others wait for that file, and all keep its token valid.`,
 		if err := f.complete(a, args); err != nil {
 			return usage(cmd, err)
 		}
-		if f.dryRun && config.Missing(a.dataDir) != nil {
+		_, f.absent = datadir.Dir(a.dataDir).ReadNode()
+		f.prepared = errors.Is(f.absent, fs.ErrNotExist) && config.Missing(a.dataDir) == nil
+		if cfg, _ := a.load(nil); f.prepared && len(f.members) == 0 { // the set-up reports bad settings
+			f.members = cfg.Seeds
+		}
+		if f.dryRun && f.absent != nil && (!f.prepared || len(f.members) > 0) {
+			f.prepared = f.prepared && len(f.trees)+len(f.requests) == 0 // otherwise the flags name the trees
 			return a.dryJoin(cmd, &f.joinFlags, f.members, f.tokenFile)
 		}
 		unlimited := cmd.Context()
@@ -125,9 +131,8 @@ the file. The others wait for that file, and all keep its token valid.`,
 
 // setUp creates or changes the node. It reports whether the command is done, and so runs no daemon itself.
 func (a *app) setUp(cmd *cobra.Command, f *upFlags) (done bool, err error) {
-	ctx := cmd.Context()
-	_, absent := datadir.Dir(a.dataDir).ReadNode()
-	if f.prepared = errors.Is(absent, fs.ErrNotExist) && config.Missing(a.dataDir) == nil; f.dryRun {
+	ctx, absent := cmd.Context(), f.absent
+	if f.dryRun {
 		return true, a.followFlags(cmd, f)
 	}
 	if err = a.refuseForeground(); f.service {
@@ -140,7 +145,7 @@ func (a *app) setUp(cmd *cobra.Command, f *upFlags) (done bool, err error) {
 	case errors.As(absent, new(*datadir.PartError)) && !f.service: // the daemon joins again if it can, and otherwise reports the loss
 	case absent == nil:
 		if err = a.resume(ctx, f); err == nil {
-			err = a.followFlags(cmd, f)
+			err = a.followOrWarn(cmd, f)
 		}
 		if badSecret != nil {
 			a.warnOfSecret(badSecret)
@@ -185,6 +190,7 @@ type upFlags struct {
 	tokenFile string
 	secret    transport.Secret // read once, because the file may be a pipe
 	joined    bool             // this run has joined a cluster
+	absent    error            // why the data directory has no node
 	timeout   time.Duration
 	changed   bool // see upResult
 	changes   []up.Change
@@ -279,9 +285,6 @@ func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err er
 	}
 	if o.Config, o.Join, err = a.joinSettings(cmd, &f.joinFlags); err != nil {
 		return res, err
-	}
-	if len(o.Members) == 0 {
-		o.Members = o.Config.Seeds
 	}
 	o.Join.Secret = f.secret
 	return up.Make(cmd.Context(), o)

@@ -4,12 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -30,10 +34,11 @@ func (a *app) followFlags(cmd *cobra.Command, f *upFlags) error {
 		}
 		fmt.Fprintln(a.textOut(), c)
 	}
-	if f.changed = f.prepared || len(f.changes) > 0; f.changed || f.dryRun {
+	f.changed = f.prepared || len(f.changes) > 0
+	if f.dryRun || slices.ContainsFunc(f.changes, func(c up.Change) bool { return isTreeKey(c.Key, ".path", ".check", ".apply") }) {
 		a.printPlans(f.plans, f.settings.GatewayRole)
 	}
-	write := func() error { return up.Write(a.dataDir, f.changes) }
+	write := func() error { return up.Write(a.dataDir, f.changes, f.dryRun) }
 	switch {
 	case f.dryRun:
 		if f.service && !a.serviceIsCurrent(ctx) {
@@ -41,13 +46,15 @@ func (a *app) followFlags(cmd *cobra.Command, f *upFlags) error {
 			fmt.Fprintln(a.textOut(), "the service would be started anew")
 		}
 		fmt.Fprintln(a.textOut(), "nothing was changed: run the command without --dry-run")
-		return nil
+		return write()
 	case f.prepared:
 		return write()
 	case f.changed:
 		if _, _, err := a.changeSettings(ctx, write); err != nil {
 			return err
 		}
+	case len(f.asked.Flags()) == 0: // those of an earlier release stay unknown
+		return nil
 	}
 	if err := f.asked.Save(datadir.Dir(a.dataDir)); err != nil { // a full disk must not keep the node from serving
 		fmt.Fprintf(a.Stderr, "cannot save the flags for the next time: %v\n", err)
@@ -55,7 +62,19 @@ func (a *app) followFlags(cmd *cobra.Command, f *upFlags) error {
 	return nil
 }
 
-// compareFlags sets f.changes. A start in the foreground fails only for a flag that is known to be new.
+// followOrWarn is followFlags for an existing node. A start in the foreground fails only if a flag is known to be new.
+func (a *app) followOrWarn(cmd *cobra.Command, f *upFlags) error {
+	err, last := a.followFlags(cmd, f), up.LastFlags(datadir.Dir(a.dataDir))
+	unreadable := last != nil && f.asked.Settings == nil
+	if err == nil || f.service || unreadable || last.HasNew(f.asked.Flags()...) || a.daemonAnswers(cmd.Context()) {
+		return err
+	}
+	f.changed, f.changes = false, nil
+	fmt.Fprintf(a.Stderr, "warning: the node starts with its settings, and without these flags: %v\n", err)
+	return nil
+}
+
+// compareFlags sets f.changes.
 func (a *app) compareFlags(cmd *cobra.Command, f *upFlags) error {
 	d, asked := datadir.Dir(a.dataDir), f.service || a.daemonAnswers(cmd.Context())
 	last := up.LastFlags(d)
@@ -69,7 +88,7 @@ func (a *app) compareFlags(cmd *cobra.Command, f *upFlags) error {
 	}
 	if _, err = f.findGateways(cmd, a, r.Trees); err == nil {
 		r.Plans = f.plans
-	} else if slices.ContainsFunc(r.Gateways, last.IsNew) || asked && !slices.ContainsFunc(cfg.Trees, setup.HasHooks) {
+	} else if last.HasNew(up.Request{Gateways: r.Gateways, Health: r.Health}.Flags()...) || asked && !slices.ContainsFunc(cfg.Trees, setup.HasHooks) {
 		return err
 	} else {
 		fmt.Fprintf(a.Stderr, "warning: %v\n", err)
@@ -79,7 +98,8 @@ func (a *app) compareFlags(cmd *cobra.Command, f *upFlags) error {
 		return usage(cmd, err)
 	}
 	for _, c := range left {
-		fmt.Fprintf(a.Stderr, "%s stays %q, although a flag has %q; `gatesync config set` changes it\n", c.Key, c.From, c.To)
+		how := map[bool]string{true: "trees add", false: "config set"}[c.Tree != nil]
+		fmt.Fprintf(a.Stderr, "%s stays %q, although a flag has %q; `gatesync %s` changes it\n", c.Key, c.From, c.To, how)
 	}
 	if seeds := a.seedFlags(f); f.service && seeds != nil { // the service reads only the settings
 		f.changes = append(f.changes, up.Change{Key: "seeds", From: strings.Join(cfg.Seeds, ","), To: seeds["seeds"]})
@@ -90,22 +110,31 @@ func (a *app) compareFlags(cmd *cobra.Command, f *upFlags) error {
 		return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, cfg.Trees)
 	case asked && last == nil && len(left) > 0:
 		return errors.New("an earlier release has set up this node, so either value may be the newer one: change the setting, or the flag")
-	case asked && f.witness && len(cfg.Trees) > 0:
+	case last.HasNew("witness") && f.witness && len(cfg.Trees) > 0:
 		return errors.New("--witness: this node has trees; remove them with `gatesync trees remove`, or omit the flag")
-	case asked && f.observer && !node.Follower:
+	case last.HasNew("observer") && cmd.Flags().Changed("observer") && f.observer && !node.Follower:
 		return fmt.Errorf("--observer: this node takes part in Raft; run `gatesync demote %s --observer`, or omit the flag", cfg.Name)
 	}
-	return errors.Join(lists.Map(f.changes, a.refuseChange)...)
+	running, _ := a.configInForce(cmd.Context()) // otherwise no port counts as its own
+	return errors.Join(lists.Map(f.changes, func(c up.Change) error { return a.refuseChange(c, running, f.service) })...)
 }
 
 // refuseChange returns an error if the daemon could not run with a change.
-func (a *app) refuseChange(c up.Change) error {
-	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
-	switch {
-	case (c.Key == "listen" || c.Key == "http") && port(c.From) != port(c.To) && a.inUse(c.To):
-		return fmt.Errorf("another program uses %s: stop it, or choose another port with --%s; nothing was changed", c.To, c.Key)
-	case c.Key == "tls.ca" && (c.From == "" || c.To == ""):
+func (a *app) refuseChange(c up.Change, running config.Config, service bool) error {
+	if c.Key == "tls.ca" && (c.From == "" || c.To == "") {
 		return errors.New("--tls-ca: a cluster cannot change between its own CA and your PKI; omit the flag")
+	}
+	own, listens := map[string]string{"listen": running.Listen, "http": running.HTTP}[c.Key]
+	_, port, _ := net.SplitHostPort(c.To) // the settings have validated it
+	if !listens || c.To == "" {
+		return nil
+	}
+	number, _ := strconv.Atoi(port)
+	switch err := a.tryListen(c.To); {
+	case service && !strings.HasSuffix(own, ":"+port) && number > 0 && number < 1024:
+		return fmt.Errorf("--%s: the service may only use ports from 1024; nothing was changed", c.Key)
+	case err != nil && (!errors.Is(err, syscall.EADDRINUSE) || !strings.HasSuffix(own, ":"+port)):
+		return fmt.Errorf("%w; nothing was changed", config.ListenError("--"+c.Key, c.To, err))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
@@ -22,6 +23,7 @@ type Request struct {
 	Gateways []setup.Request
 	Plans    []setup.Plan // one for each of Gateways, or none
 	Health   string
+	Roles    []string // witness, observer
 }
 
 // Change is one difference between a Request and the settings.
@@ -47,26 +49,41 @@ func LastFlags(d datadir.Dir) (last Flags) {
 	return last
 }
 
-// Save lets LastFlags return the flags of r.
-func (r Request) Save(d datadir.Dir) error {
-	flags := append(Flags{"health=" + r.Health}, lists.Map(r.Gateways, gatewayFlag)...)
+// Flags returns the words for r.
+func (r Request) Flags() Flags {
+	flags := append(lists.Map(r.Gateways, gatewayFlag), r.Roles...)
+	if r.Health != "" {
+		flags = append(flags, "health="+r.Health)
+	}
 	for _, key := range slices.Sorted(maps.Keys(r.Settings)) {
 		flags = append(flags, key+"="+r.Settings[key])
 	}
 	for _, t := range r.Trees {
 		flags = append(flags, lists.Map(treeChanges(config.Tree{}, t), func(c Change) string { return c.flag })...)
 	}
-	if slices.Equal(flags, LastFlags(d)) {
+	return flags
+}
+
+// Save lets LastFlags return the flags of r. Omitted flags stay, because a bare `up --service` is the usual way to start a node.
+func (r Request) Save(d datadir.Dir) error {
+	flags, last := append(Flags{}, r.Flags()...), LastFlags(d)
+	for _, word := range last {
+		key, _, _ := strings.Cut(word, "=")
+		if !slices.ContainsFunc(flags, func(f string) bool { return strings.HasPrefix(f+"=", key+"=") }) {
+			flags = append(flags, word)
+		}
+	}
+	if slices.Sort(flags); last != nil && slices.Equal(flags, last) {
 		return nil
 	}
 	return saveList(d, d.Path(flagsFile), flags)
 }
 
-func gatewayFlag(g setup.Request) string { return "gateway=" + g.Kind + "=" + g.Dir }
+func gatewayFlag(g setup.Request) string { return "gateway." + g.Kind + "=" + g.Dir }
 
-// IsNew reports whether the last command is known not to have named a gateway.
-func (last Flags) IsNew(g setup.Request) bool {
-	return last != nil && !slices.Contains(last, gatewayFlag(g))
+// HasNew reports whether one of the words is known to be new.
+func (last Flags) HasNew(words ...string) bool {
+	return last != nil && slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(last, w) })
 }
 
 // Compare returns the changes that new flags ask for, and the differences that stay because their flags may be old.
@@ -95,7 +112,7 @@ func (r Request) Compare(d datadir.Dir, environ []string, last Flags, asked bool
 		now, _ := config.LookUp(have, c.Key) // a new tree has no keys
 		switch c.From = now.Value; {
 		case slices.ContainsFunc(due, func(o Change) bool { return o.Key == c.Key && o.To == c.To }):
-		case c.flag == "", last != nil && !slices.Contains(last, c.flag), last == nil && asked && now.Value == now.Default:
+		case c.flag == "", last.HasNew(c.flag), last == nil && asked && now.Value == now.Default:
 			due = append(due, c)
 		default:
 			left = append(left, c)
@@ -113,7 +130,7 @@ func (r Request) gatewayChanges(trees []config.Tree, last Flags) (all []Change) 
 		all = append(all, lists.Map(pairs, func(p [2]string) Change { return Change{Key: p[0], To: p[1], flag: flag} })...)
 	}
 	for i, p := range r.Plans {
-		isNew := last.IsNew(r.Gateways[i])
+		isNew := last.HasNew(gatewayFlag(r.Gateways[i]))
 		p = p.WithOptional(trees)
 		if paths := p.Repoint(trees); len(paths) > 0 {
 			if r.Gateways[i].Dir != "" && (isNew || last == nil) {
@@ -169,15 +186,8 @@ func treeChanges(have, want config.Tree) (all []Change) {
 	return all
 }
 
-// Write makes changes in the settings file.
-func Write(dataDir string, changes []Change) error {
-	for _, c := range changes {
-		if c.Tree == nil {
-			continue
-		}
-		if err := config.AddTrees(dataDir, []config.Tree{*c.Tree}); err != nil {
-			return err
-		}
-	}
-	return config.SetAll(dataDir, lists.Map(changes, func(c Change) [2]string { return [2]string{c.Key, c.To} }))
+// Write makes all changes in the settings file, or none. A dry run only checks the result.
+func Write(dataDir string, changes []Change, dryRun bool) error {
+	added := lists.Map(lists.Filter(changes, func(c Change) bool { return c.Tree != nil }), func(c Change) config.Tree { return *c.Tree })
+	return config.Edit(dataDir, added, lists.Map(changes, func(c Change) [2]string { return [2]string{c.Key, c.To} }), dryRun)
 }
