@@ -40,14 +40,7 @@ func realDisk() disk {
 
 // control runs fn with the descriptor of f, and again if a signal has interrupted it.
 func control(f *os.File, op string, fn func(fd int) error) error {
-	raw, err := f.SyscallConn()
-	if err != nil {
-		return err
-	}
-	retried := func(fd uintptr) { err = vfs.RetryEINTR(func() error { return fn(int(fd)) }) }
-	if cerr := raw.Control(retried); cerr != nil {
-		return cerr
-	}
+	err := vfs.Control(f, func(fd int) error { return vfs.RetryEINTR(func() error { return fn(fd) }) })
 	if err != nil {
 		return &os.PathError{Op: op, Path: f.Name(), Err: err}
 	}

@@ -52,7 +52,7 @@ func (n *servers) tryTree(ctx context.Context, name string) error {
 		return cmp.Or(n.trees.Failure(name), fmt.Errorf("%w, because it is not open", errUntried))
 	}
 	return t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error {
-		unsettled := n.awaitLog(starting)
+		unsettled := await.PollWithin(starting, selfTestLogTimeout, selfTestInterval, n.members.LogRead)
 		if unsettled == nil {
 			unsettled = t.Syncer.Notice(starting)
 		}
@@ -80,10 +80,6 @@ func (n *servers) tryTree(ctx context.Context, name string) error {
 		}
 		return tryCheck(ctx, t.Release, st.Loop, n.isEmpty(name))
 	})
-}
-
-func (n *servers) awaitLog(ctx context.Context) error {
-	return await.PollWithin(ctx, selfTestLogTimeout, selfTestInterval, n.members.LogRead)
 }
 
 // isEmpty reports whether the cluster has no file of a tree.

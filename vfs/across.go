@@ -117,7 +117,7 @@ func copyInto(to *os.File, stage int, name string, st Stat) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(to.Truncate(size), control(to, func(fd int) error {
+	return errors.Join(to.Truncate(size), Control(to, func(fd int) error {
 		if err := unix.Fchmod(fd, st.Mode); err != nil && !refused(err) {
 			return err
 		}

@@ -96,7 +96,7 @@ func chattrFlags(fd int) uint32 {
 
 // WriteNew makes a file in a directory that no other program uses. It does not flush it.
 func WriteNew(dir *os.File, name string, mode uint32, mtime int64, content []byte) (st Stat, err error) {
-	err = control(dir, func(dirfd int) (err error) {
+	err = Control(dir, func(dirfd int) (err error) {
 		fd, err := openat(dirfd, name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL, mode&0o777)
 		if err != nil {
 			return err

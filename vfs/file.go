@@ -144,13 +144,13 @@ func (w *wfile) Write(b []byte) (int, error) {
 
 // Clone implements WFile.
 func (w *wfile) Clone(from *os.File) error {
-	return pathError("clone", w.name, control(from, func(from int) error { return clone(w.file, from) }))
+	return pathError("clone", w.name, Control(from, func(from int) error { return clone(w.file, from) }))
 }
 
 // clone returns errors.ErrUnsupported for all the ways in which file systems say that they
 // cannot, which leave the file empty.
 func clone(to *os.File, from int) error {
-	err := control(to, func(to int) error { return unix.IoctlFileClone(to, from) })
+	err := Control(to, func(to int) error { return unix.IoctlFileClone(to, from) })
 	errno := unix.Errno(0)
 	if errors.As(err, &errno) && !slices.Contains([]unix.Errno{unix.EIO, unix.ENOSPC, unix.EDQUOT}, errno) {
 		return errors.ErrUnsupported
@@ -163,7 +163,7 @@ func (w *wfile) Sync() error { return w.file.Sync() }
 
 // Chmod implements WFile.
 func (w *wfile) Chmod(mode uint32) error {
-	return pathError("chmod", w.name, control(w.file, func(fd int) error { return unix.Fchmod(fd, mode&0o7777) }))
+	return pathError("chmod", w.name, Control(w.file, func(fd int) error { return unix.Fchmod(fd, mode&0o7777) }))
 }
 
 // Chtimes implements WFile.
@@ -190,12 +190,12 @@ func (w *wfile) Close() error {
 }
 
 func statFile(f *os.File) (st Stat, err error) {
-	err = control(f, func(fd int) (err error) { st, err = fstat(fd); return err })
+	err = Control(f, func(fd int) (err error) { st, err = fstat(fd); return err })
 	return st, pathError("stat", f.Name(), err)
 }
 
-// control calls fn with the descriptor of a file. It returns os.ErrClosed after a close.
-func control(f *os.File, fn func(fd int) error) error {
+// Control calls fn with the descriptor of a file. It returns os.ErrClosed after a close.
+func Control(f *os.File, fn func(fd int) error) error {
 	raw, err := f.SyscallConn()
 	if err != nil {
 		return err

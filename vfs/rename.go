@@ -100,7 +100,7 @@ func (r Renamer) ask(op, path string) error {
 // MoveNew renames a name in one open directory to a name in another one, which nothing
 // may have: fs.ErrExist.
 func MoveNew(fromDir *os.File, from string, toDir *os.File, to string) error {
-	return control(fromDir, func(a int) error {
-		return control(toDir, func(b int) error { return moveNew(a, from, b, to) })
+	return Control(fromDir, func(a int) error {
+		return Control(toDir, func(b int) error { return moveNew(a, from, b, to) })
 	})
 }

@@ -118,3 +118,20 @@ func (r *Root) RemoveNote(name string) error {
 	}
 	return err
 }
+
+// FreshStat is Lstat without the attribute cache of a mount.
+func FreshStat(root FS, p manifest.Path) (Stat, error) {
+	if err := root.Refresh(p.Dir()); err != nil {
+		return Stat{}, err
+	}
+	st, err := root.Lstat(p)
+	if err != nil || st.Kind != manifest.File {
+		return st, err
+	}
+	file, err := root.OpenFresh(p)
+	if err != nil {
+		return st, err
+	}
+	defer file.Close()
+	return file.Stat()
+}

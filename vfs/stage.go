@@ -50,7 +50,7 @@ func (r *Root) Adopt(name string, mode uint32, file string) (WFile, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	err = withStagedName(r.stage.add, "link", name, func(dirfd int) error {
-		return control(f, func(fd int) error {
+		return Control(f, func(fd int) error {
 			// An access list comes from the other directory, and does not belong into the tree.
 			if mode&0o400 == 0 || xattr(fd, xattrACL) != nil || unix.Fchmod(fd, mode&0o7777) != nil {
 				return errors.ErrUnsupported

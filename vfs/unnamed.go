@@ -48,7 +48,7 @@ func (u *UnnamedFile) Stage(root FS, name string, mode uint32) (WFile, error) {
 	}
 	u.w.name, u.w.ino = name, st.Ino
 	return u.w, withStagedName(u.root.stage.add, "link", name, func(dirfd int) error {
-		return control(u.w.file, func(fd int) error {
+		return Control(u.w.file, func(fd int) error {
 			return unix.Linkat(unix.AT_FDCWD, procPath(fd), dirfd, name, unix.AT_SYMLINK_FOLLOW)
 		})
 	})

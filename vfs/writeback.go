@@ -21,7 +21,7 @@ func (w *Writeback) Wrote(f *os.File, end int64) error {
 		return nil
 	}
 	// The kernel reports a failed write only once. So this error counts as one of the flush.
-	err := control(f, func(fd int) error {
+	err := Control(f, func(fd int) error {
 		err := unix.SyncFileRange(fd, w.begun, end-w.begun, unix.SYNC_FILE_RANGE_WRITE)
 		if err != nil || w.begun == w.waited { // a length of 0 would mean the whole file
 			return err

@@ -250,7 +250,7 @@ func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, vie
 			if want.Absent() || looksLike(p, want, root.Lstat) {
 				return true
 			}
-			return looksLike(p, want, func(p manifest.Path) (vfs.Stat, error) { return freshStat(root, p) })
+			return looksLike(p, want, func(p manifest.Path) (vfs.Stat, error) { return vfs.FreshStat(root, p) })
 		})
 		if len(missing) == 0 && m.journal.get().Places[dir].Failed {
 			if missing, err = m.outdatedIn(ctx, dir, gate); err != nil {
@@ -298,17 +298,4 @@ func (m *Mover) outdatedIn(ctx context.Context, dir string, gate *vfs.Gate) (pat
 func looksLike(p manifest.Path, want manifest.Entry, stat func(manifest.Path) (vfs.Stat, error)) bool {
 	st, err := stat(p)
 	return err == nil && (want.Kind != manifest.File || st.Size == want.Size)
-}
-
-// freshStat asks the file server. An NFS client caches names and attributes for up to a minute.
-func freshStat(root vfs.FS, p manifest.Path) (vfs.Stat, error) {
-	if err := root.Refresh(p.Dir()); err != nil {
-		return vfs.Stat{}, err
-	}
-	f, err := root.OpenFresh(p)
-	if err != nil {
-		return root.Lstat(p) // it may be no regular file
-	}
-	defer f.Close()
-	return f.Stat()
 }

@@ -1,11 +1,9 @@
 package report
 
 import (
-	"context"
 	"fmt"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -19,11 +17,6 @@ func (r *Report) Diverged() error {
 		return fmt.Errorf("this node's state is not the cluster's (%s); it rebuilds its state from the cluster by itself", why)
 	}
 	return nil
-}
-
-// waitRebuilt waits until this node's state is the cluster's.
-func (r *Report) waitRebuilt(ctx context.Context) error {
-	return await.Success(ctx, rebuildPollInterval, r.Diverged)
 }
 
 // divergenceStatus returns nil for a node whose state is the cluster's.

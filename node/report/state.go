@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/manifest"
@@ -81,7 +82,7 @@ func (r *Report) Applied(ctx context.Context) manifest.Revision {
 
 // WaitApplied waits until it is at least rev.
 func (r *Report) WaitApplied(ctx context.Context, rev manifest.Revision) (applied manifest.Revision, err error) {
-	if err := r.waitRebuilt(ctx); err != nil {
+	if err := await.Success(ctx, rebuildPollInterval, r.Diverged); err != nil {
 		return 0, err
 	}
 	if r.witness() {

@@ -54,7 +54,7 @@ func (t *Tree) wasRestored(root vfs.FS) (bool, error) {
 // last changed before the file. A deletion would have changed the directory.
 func (f recentFile) isOlderIn(root vfs.FS) (bool, error) {
 	for p := f.path; ; p = p.Dir() {
-		st, err := freshStat(root, p)
+		st, err := vfs.FreshStat(root, p)
 		switch {
 		case err == nil && p == f.path:
 			return st.MTime < f.Stamp.MTime, nil
@@ -66,23 +66,6 @@ func (f recentFile) isOlderIn(root vfs.FS) (bool, error) {
 			return false, nil
 		}
 	}
-}
-
-// freshStat is Lstat without the attribute cache of a mount.
-func freshStat(root vfs.FS, p manifest.Path) (vfs.Stat, error) {
-	if err := root.Refresh(p.Dir()); err != nil {
-		return vfs.Stat{}, err
-	}
-	st, err := root.Lstat(p)
-	if err != nil || st.Kind != manifest.File {
-		return st, err
-	}
-	file, err := root.OpenFresh(p)
-	if err != nil {
-		return st, err
-	}
-	defer file.Close()
-	return file.Stat()
 }
 
 // recentFiles returns the files that were changed last, the newest first.

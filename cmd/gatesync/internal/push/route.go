@@ -132,10 +132,4 @@ func (o *Options) localRoute() (dialer, error) {
 }
 
 // realPath resolves the links in a path, as far as it exists.
-func realPath(path string) string {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return path
-	}
-	return realpath.Of(path)
-}
+func realPath(path string) string { return realpath.Of(filepath.Clean(path)) }
