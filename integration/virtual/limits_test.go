@@ -16,13 +16,13 @@ type limit string
 
 const (
 	limitLostDisk    limit = "Uncommitted edits, held changes and saved copies are lost with their node's disk"
-	limitPairDisk    limit = "If the voter of two gateways loses its disk, the changes that had not reached the other gateway are lost"
+	limitPairDisk    limit = "Changes that had not reached the survivor are lost with the voter's disk"
 	limitPairFork    limit = "A restored voter of two gateways acknowledges writes until it meets the other one"
 	limitOutgrown    limit = "A member that has missed the growth of its pair may take over while it reaches no newer one"
 	limitPairApart   limit = "One of two machines is ready while the other is down, even if it has just started and has missed changes"
 	limitRecover     limit = "Changes that only the lost voters had committed are no longer in the cluster"
 	limitOldCluster  limit = "they continue as the old cluster until they reach the recovered node"
-	limitRejoin      limit = "Changes that only they have are saved as copies on them"
+	limitRejoin      limit = "save the changes that only they had as copies"
 	limitJoiner      limit = "Files there that differ from the cluster's are replaced"
 	limitOldTree     limit = "A file system that was rolled back to a snapshot is not detected, and its old files count as edits"
 	limitOtherRoot   limit = "Another directory at the daemon's start is held, even if it is a copy"

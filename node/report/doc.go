@@ -8,6 +8,6 @@
 // A Report only reads the parts of the node. It bounds its questions to the trees, because
 // a tree whose mount hangs does not answer.
 //
-// Package node makes one Report and fills it in before anything runs. All methods are safe
+// Package node makes one Report before anything runs. All methods are safe
 // for concurrent use.
 package report
