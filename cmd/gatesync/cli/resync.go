@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -138,7 +139,12 @@ func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, use nodeUse, r 
 		}
 		return err
 	}
-	return a.adviseError(a.withNode(ctx, use, withDaemon, run("no daemon is running, so this command does the resync itself")))
+	without := run("no daemon is running, so this command does the resync itself")
+	err := a.withNode(ctx, use, withDaemon, without)
+	if notRunning(err) && !errors.Is(err, fs.ErrPermission) && wait.For(ctx, restartTimeout) == nil { // it stopped just after it was found
+		err = a.withNode(ctx, use, withDaemon, without)
+	}
+	return a.adviseError(err)
 }
 
 // resyncReport collects and prints the results of a resync.
