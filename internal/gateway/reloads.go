@@ -70,7 +70,7 @@ func (p *Planner) noteReload(d draft) {
 		if last := t.Disk.Touches.Last; t.read != nil && !p.idleAt.Before(last) && !p.Workers.Started.Before(last) {
 			t.read = new(t.Disk.Touches.Count)
 		}
-		t.noteDraftRead(p.workers != 0 && t.Tracker.seenHealthy)
+		t.noteEditRead(t.Disk.Unfinished || len(t.offers) > 0, p.workers != 0 && t.Tracker.seenHealthy)
 		p.doubtTrial(t)
 	}
 }
@@ -84,9 +84,9 @@ func (p *Planner) doubtTrial(t *Tree) {
 	}
 }
 
-// noteDraftRead records that a reload may have read an unfinished edit. If the gateway ran, that edit is blamed for a new failure.
-func (t *Tree) noteDraftRead(ran bool) {
-	if k := t.Tracker; t.Disk.Unfinished {
+// noteEditRead records whether a reload may have read a waiting edit. If the gateway ran, that edit is blamed for a new failure.
+func (t *Tree) noteEditRead(read, ran bool) {
+	if k := t.Tracker; read {
 		k.record.Dirty, k.editsRead = true, k.editsRead || ran && !k.record.Failure.Lasts()
 	}
 }
@@ -112,7 +112,7 @@ func (p *Planner) endApply(now time.Time, result *Run) {
 	for _, t := range p.Trees {
 		if t.read = nil; result.OK {
 			t.read = t.next
-			t.noteDraftRead(true)
+			t.noteEditRead(t.Disk.Unfinished, true)
 		}
 	}
 	if result.Restarted {
