@@ -19,6 +19,8 @@ const (
 	blameTimeout = time.Minute
 	// yieldTimeout bounds the wait for the verdict of another gateway.
 	yieldTimeout = 30 * time.Second
+	// reportTimeout is how long the leader may act on this node's last heartbeat.
+	reportTimeout = 1500 * time.Millisecond
 	// busyCommits is how many commits of one trial show that a program writes a file all the time.
 	busyCommits = 3
 )
@@ -70,16 +72,19 @@ func (p *Planner) noteTrial(now time.Time, t *Tree) {
 }
 
 // yields keeps two gateways from trying one change. That happens if the trial has moved on while this one waited for a writer.
+// After a long wait it may still move, until the leader has heard that the writer has finished.
 func (p *Planner) yields(now time.Time, t *Tree, plan *Plan) Wait {
-	r := t.Log.Rollout
-	moved := p.goesAlone(t) && r.Nodes[len(r.Nodes)-1].Node != p.Self && t.Tracker.record.Loaded.Revision <= r.Base
+	r, age := t.Log.Rollout, now.Sub(t.trialBegan)
+	untried := p.goesAlone(t) && t.Tracker.record.Loaded.Revision <= r.Base
+	moved := untried && r.Nodes[len(r.Nodes)-1].Node != p.Self || !t.movedAt.IsZero() && p.awaitsTakeBack(t)
+	mayMove := untried && age >= fate.WriterGracePeriod-reloadInterval && age < writerTimeout // a writer may never pause for longer
 	switch {
-	case !moved && (t.movedAt.IsZero() || !p.awaitsTakeBack(t)):
+	case !moved && !mayMove:
 		t.movedAt = time.Time{}
 	case p.writer.Lasts():
 		t.movedAt = now
-	case !plan.reached(now, t.movedAt.Add(yieldTimeout)):
-		return Wait{Cause: ByRollout, Why: "another gateway tries a change of tree " + t.Name}
+	case !plan.reached(now, t.movedAt.Add(reportTimeout)), moved && !plan.reached(now, t.movedAt.Add(yieldTimeout)):
+		return Wait{Cause: ByRollout, Why: "another gateway may try a change of tree " + t.Name}
 	}
 	return Wait{}
 }
@@ -87,7 +92,7 @@ func (p *Planner) yields(now time.Time, t *Tree, plan *Plan) Wait {
 // awaitsTakeBack reports whether the disk may still have a change that has failed.
 func (p *Planner) awaitsTakeBack(t *Tree) bool {
 	return t.Log.Rollout != nil && t.Log.Rollout.State == manifest.RolloutReturning ||
-		slices.ContainsFunc(t.commitsIn(t.Disk.Revision, t.Log.ReleasedTo(p.Self)), func(c manifest.Commit) bool { return c.TakesBack != 0 })
+		slices.ContainsFunc(t.commitsIn(t.Disk.Revision, t.Log.ReleasedTo(p.Self)), isTakeBack)
 }
 
 // nextPass returns the revision with which this gateway has proved healthy for all others, or 0.

@@ -36,3 +36,20 @@ func TestGatewayYieldsUntilItsDiskHasTheTakeBack(t *testing.T) {
 		t.Error("the gateway does not load the take-back")
 	}
 }
+
+func TestGatewayPausesOnlyWhileItsTrialMayMove(t *testing.T) {
+	for waited, pauses := range map[time.Duration]bool{time.Second: false, 10 * time.Second: true, writerTimeout: false} {
+		now := time.Unix(100, 0)
+		p, main, _ := twoTrees(by("me", 2), nil)
+		main.Log.Rollout, main.trialBegan = triedBy("me", 2, manifest.RolloutRunning), now.Add(-waited)
+		main.Log.Rollout.Rules.AuthorFirst, p.writer = true, Wait{Cause: ByWriter}
+		p.yields(now, main, &Plan{})
+		p.writer = Wait{}
+		if got := p.yields(now.Add(time.Second), main, &Plan{}).Lasts(); got != pauses {
+			t.Errorf("after a wait of %s, the gateway pauses: %t", waited, got)
+		}
+		if p.yields(now.Add(reportTimeout), main, &Plan{}).Lasts() {
+			t.Errorf("after a wait of %s, the gateway does not try a change that has stayed with it", waited)
+		}
+	}
+}

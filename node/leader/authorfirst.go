@@ -16,9 +16,7 @@ const (
 	// stopGracePeriod is how long a rollout waits for an author's gateway that cannot load the change.
 	// The edits of all other nodes wait meanwhile.
 	stopGracePeriod = 30 * time.Second
-	// writerGracePeriod is how long a trial waits for an unfinished edit, if another gateway can try the change.
-	writerGracePeriod = 3 * time.Second
-	// correctionGracePeriod replaces it if the gateway is healthy only with that edit, which may remove a harmful file.
+	// correctionGracePeriod is how long a trial waits if the gateway is healthy only with an unfinished edit, which may remove a bad file.
 	correctionGracePeriod = time.Minute
 )
 
@@ -30,7 +28,7 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 	}
 	var upTo manifest.Revision
 	var blocked *Gateway
-	trying, delayed, patience := false, false, writerGracePeriod
+	trying, delayed, patience := false, false, fate.WriterGracePeriod
 	said := now // the delay is known up to this time; the gateway may have loaded the change since
 	for _, n := range r.Nodes {
 		g := t.gateway(n.Node, gateways)

@@ -281,6 +281,5 @@ func (c *RolloutControl) secure(ctx context.Context, v manifest.View, changes []
 	if err != nil {
 		return nil, fmt.Errorf("replicate the old files to a majority: %w", err)
 	}
-	receipts := lists.Map(given, func(g manifest.Receipt) *pb.Receipt { return &pb.Receipt{Node: g.Node, Store: g.Store} })
-	return receipts, nil
+	return lists.Map(given, func(g manifest.Receipt) *pb.Receipt { return &pb.Receipt{Node: g.Node, Store: g.Store} }), nil
 }

@@ -9,6 +9,8 @@ import (
 )
 
 const (
+	// WriterGracePeriod is how long a trial waits for an unfinished edit, if another gateway can try the change.
+	WriterGracePeriod = 3 * time.Second
 	// maxGuesses is how many take-backs may leave files on a broken gateway. The next one takes all.
 	maxGuesses = 3
 	// busyCommits is how often a file must change during a trial, and the busyPeriod before it, to count as the work of a program.
