@@ -18,7 +18,11 @@ import (
 // install a module whose go.mod has a replace or an exclude.
 func TestGoInstall(t *testing.T) {
 	t.Parallel()
-	release := module.Version{Path: "github.com/gatesync/gatesync", Version: "v0.987.0"}
+	number, err := os.ReadFile("../VERSION")
+	if err != nil {
+		t.Fatal(err)
+	}
+	release := module.Version{Path: "github.com/gatesync/gatesync", Version: "v" + strings.TrimSpace(string(number))}
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	serveModule(t, at("proxy"), release)
@@ -35,7 +39,7 @@ func TestGoInstall(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"version"}, "gatesync " + release.Version + " "},
+		{[]string{"version"}, "gatesync " + release.Version[1:] + " "},
 		{[]string{"demo", "--files", "60"}, "all three trees are equal"},
 	} {
 		cmd := exec.CommandContext(t.Context(), at("bin/gatesync"), run.args...)
