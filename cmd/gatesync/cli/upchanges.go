@@ -86,9 +86,10 @@ func (a *app) compareFlags(cmd *cobra.Command, f *upFlags) error {
 	if err = cmp.Or(invalid, err); err != nil {
 		return err
 	}
+	newGateway := last.HasNew(up.Request{Gateways: r.Gateways, Health: r.Health}.Flags()...)
 	if _, err = f.findGateways(cmd, a, r.Trees); err == nil {
 		r.Plans = f.plans
-	} else if last.HasNew(up.Request{Gateways: r.Gateways, Health: r.Health}.Flags()...) || asked && !slices.ContainsFunc(cfg.Trees, setup.HasHooks) {
+	} else if newGateway || asked && !slices.ContainsFunc(cfg.Trees, setup.HasHooks) {
 		return err
 	} else {
 		fmt.Fprintf(a.Stderr, "warning: %v\n", err)
