@@ -116,7 +116,8 @@ the file. The others wait for that file, and all keep its token valid.`,
 		}
 		a.daemon.trial = f.changed && len(f.plans) > 0
 		defer periodic.InBackground(cmd.Context(), func(ctx context.Context) { a.offerSecret(ctx, f.secret) })()
-		if cfg, err := a.load(nil); err == nil && f.joined && isTerminal(a.Stderr) { // only for its progress
+		cfg, err := a.load(nil)                             // the start of the daemon reports a failure
+		if err == nil && f.joined && isTerminal(a.Stderr) { // only for its progress
 			defer periodic.InBackground(cmd.Context(), func(ctx context.Context) { _ = a.finishJoin(ctx, cfg) })()
 		}
 		if f.tokenFile != "" {
@@ -124,7 +125,7 @@ the file. The others wait for that file, and all keep its token valid.`,
 			file := tokenFile{path: f.tokenFile, create: len(f.members) == 0 || !self.Joiner}
 			defer periodic.InBackground(cmd.Context(), func(ctx context.Context) { a.keepTokenFile(ctx, file) })()
 		}
-		return a.serve(cmd, a.seedFlags(&f), f.credential)
+		return a.serve(cmd, f.seedFlags(cfg), f.credential)
 	}
 	return a.jsonFlag(cmd)
 }
@@ -145,7 +146,7 @@ func (a *app) setUp(cmd *cobra.Command, f *upFlags) (done bool, err error) {
 	case errors.As(absent, new(*datadir.PartError)) && !f.service: // the daemon joins again if it can, and otherwise reports the loss
 	case absent == nil:
 		if err = a.resume(ctx, f); err == nil {
-			err = a.followOrWarn(cmd, f)
+			err = a.followFlags(cmd, f)
 		}
 		if badSecret != nil {
 			a.warnOfSecret(badSecret)
@@ -291,10 +292,9 @@ func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err er
 }
 
 // seedFlags returns the settings for this run that add the addresses of the list to the seeds.
-func (a *app) seedFlags(f *upFlags) map[string]string {
-	cfg, err := a.load(nil)
+func (f *upFlags) seedFlags(cfg config.Config) map[string]string {
 	added := slices.DeleteFunc(slices.Clone(f.members), func(m string) bool { return slices.Contains(cfg.Seeds, m) })
-	if err != nil || len(added) == 0 {
+	if len(added) == 0 {
 		return nil
 	}
 	return map[string]string{"seeds": strings.Join(append(added, cfg.Seeds...), ",")}

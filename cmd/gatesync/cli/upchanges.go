@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -19,12 +20,41 @@ import (
 	"github.com/gatesync/gatesync/node/datadir"
 )
 
-// followFlags gives the settings file, and a running daemon, what the new flags ask for.
+// followFlags applies the new flags, and decides whether a failure ends the command. An existing node that starts in
+// the foreground fails only for a flag that is known to be new, because a restarted container must serve again.
 func (a *app) followFlags(cmd *cobra.Command, f *upFlags) error {
-	ctx := cmd.Context()
-	if err := a.compareFlags(cmd, f); err != nil {
+	last, attended := up.LastFlags(datadir.Dir(a.dataDir)), f.service || a.daemonAnswers(cmd.Context())
+	if f.prepared {
+		last = up.Flags{}
+	}
+	cfg, invalid := a.load(nil)
+	r, malformed := f.request(cmd, a)
+	anyNew := last.HasNew(r.Flags()...) || last != nil && malformed != nil
+	newGateway := last.HasNew(up.Request{Gateways: r.Gateways, Health: r.Health}.Flags()...)
+	err := cmp.Or(invalid, malformed)
+	if err == nil {
+		if _, err = f.findGateways(cmd, a, r.Trees); err == nil {
+			f.asked.Plans = f.plans
+		} else if newGateway || attended && !slices.ContainsFunc(cfg.Trees, setup.HasHooks) {
+			return err
+		} else { // the other flags still apply
+			fmt.Fprintf(a.Stderr, "warning: %v\n", err)
+		}
+		err = a.compareFlags(cmd, f, cfg, last, attended)
+	}
+	if err == nil {
+		err = a.applyChanges(cmd.Context(), f)
+	}
+	if err == nil || anyNew || attended || f.dryRun || f.prepared {
 		return err
 	}
+	f.changed, f.changes = false, nil
+	fmt.Fprintf(a.Stderr, "warning: the node starts with its settings, and without these flags: %v\n", err)
+	return nil
+}
+
+// applyChanges gives f.changes to the settings file and to a running daemon. A dry run only validates them.
+func (a *app) applyChanges(ctx context.Context, f *upFlags) error {
 	now, _ := a.settings(ctx, false) // without a daemon, the cluster's trees are unknown
 	for _, c := range f.changes {
 		if c.Tree != nil {
@@ -41,12 +71,15 @@ func (a *app) followFlags(cmd *cobra.Command, f *upFlags) error {
 	write := func() error { return up.Write(a.dataDir, f.changes, f.dryRun) }
 	switch {
 	case f.dryRun:
+		if err := write(); err != nil {
+			return err
+		}
 		if f.service && !a.serviceIsCurrent(ctx) {
 			f.changed = true
 			fmt.Fprintln(a.textOut(), "the service would be started anew")
 		}
 		fmt.Fprintln(a.textOut(), "nothing was changed: run the command without --dry-run")
-		return write()
+		return nil
 	case f.prepared:
 		return write()
 	case f.changed:
@@ -62,54 +95,26 @@ func (a *app) followFlags(cmd *cobra.Command, f *upFlags) error {
 	return nil
 }
 
-// followOrWarn is followFlags for an existing node. A start in the foreground fails only if a flag is known to be new.
-func (a *app) followOrWarn(cmd *cobra.Command, f *upFlags) error {
-	err, last := a.followFlags(cmd, f), up.LastFlags(datadir.Dir(a.dataDir))
-	unreadable := last != nil && f.asked.Settings == nil
-	if err == nil || f.service || unreadable || last.HasNew(f.asked.Flags()...) || a.daemonAnswers(cmd.Context()) {
-		return err
-	}
-	f.changed, f.changes = false, nil
-	fmt.Fprintf(a.Stderr, "warning: the node starts with its settings, and without these flags: %v\n", err)
-	return nil
-}
-
-// compareFlags sets f.changes.
-func (a *app) compareFlags(cmd *cobra.Command, f *upFlags) error {
-	d, asked := datadir.Dir(a.dataDir), f.service || a.daemonAnswers(cmd.Context())
-	last := up.LastFlags(d)
-	if f.prepared {
-		last = up.Flags{}
-	}
-	cfg, invalid := a.load(nil)
-	r, err := f.request(cmd, a)
-	if err = cmp.Or(invalid, err); err != nil {
-		return err
-	}
-	newGateway := last.HasNew(up.Request{Gateways: r.Gateways, Health: r.Health}.Flags()...)
-	if _, err = f.findGateways(cmd, a, r.Trees); err == nil {
-		r.Plans = f.plans
-	} else if newGateway || asked && !slices.ContainsFunc(cfg.Trees, setup.HasHooks) {
-		return err
-	} else {
-		fmt.Fprintf(a.Stderr, "warning: %v\n", err)
-	}
-	var left []up.Change
-	if f.changes, left, err = r.Compare(d, a.Environ, last, asked); err != nil {
+// compareFlags sets f.changes. It returns an error if the node cannot reach what the flags ask for.
+func (a *app) compareFlags(cmd *cobra.Command, f *upFlags, cfg config.Config, last up.Flags, attended bool) error {
+	d := datadir.Dir(a.dataDir)
+	due, left, err := f.asked.Compare(d, a.Environ, last, attended)
+	if err != nil {
 		return usage(cmd, err)
 	}
+	f.changes = append(f.changes, due...)
 	for _, c := range left {
 		how := map[bool]string{true: "trees add", false: "config set"}[c.Tree != nil]
 		fmt.Fprintf(a.Stderr, "%s stays %q, although a flag has %q; `gatesync %s` changes it\n", c.Key, c.From, c.To, how)
 	}
-	if seeds := a.seedFlags(f); f.service && seeds != nil { // the service reads only the settings
+	if seeds := f.seedFlags(cfg); f.service && seeds != nil { // the service reads only the settings
 		f.changes = append(f.changes, up.Change{Key: "seeds", From: strings.Join(cfg.Seeds, ","), To: seeds["seeds"]})
 	}
 	node, _ := d.ReadNode() // a template has none
 	switch {
 	case f.prepared:
 		return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, cfg.Trees)
-	case asked && last == nil && len(left) > 0:
+	case attended && last == nil && len(left) > 0:
 		return errors.New("an earlier release has set up this node, so either value may be the newer one: change the setting, or the flag")
 	case last.HasNew("witness") && f.witness && len(cfg.Trees) > 0:
 		return errors.New("--witness: this node has trees; remove them with `gatesync trees remove`, or omit the flag")
