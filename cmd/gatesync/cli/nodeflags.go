@@ -60,6 +60,9 @@ func (f *nodeFlags) add(cmd *cobra.Command) {
 func (f *nodeFlags) request(cmd *cobra.Command, a *app) (r up.Request, err error) {
 	r = up.Request{Settings: map[string]string{}, Gateways: f.requests, Health: f.health}
 	r.Roles = lists.Filter([]string{"witness", "observer"}, cmd.Flags().Changed)
+	if cmd.Flags().Changed("follower") {
+		r.Roles = lists.AppendNew(r.Roles, "observer")
+	}
 	cfg := &f.settings
 	for _, path := range []*string{&cfg.Share, &cfg.TLS.CA, &cfg.TLS.Cert, &cfg.TLS.Key} {
 		// Earlier releases looked for a relative certificate only in the data directory, so that place comes first.

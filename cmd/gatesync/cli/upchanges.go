@@ -118,7 +118,7 @@ func (a *app) compareFlags(cmd *cobra.Command, f *upFlags, cfg config.Config, la
 		return errors.New("an earlier release has set up this node, so either value may be the newer one: change the setting, or the flag")
 	case last.HasNew("witness") && f.witness && len(cfg.Trees) > 0:
 		return errors.New("--witness: this node has trees; remove them with `gatesync trees remove`, or omit the flag")
-	case last.HasNew("observer") && cmd.Flags().Changed("observer") && f.observer && !node.Follower:
+	case last.HasNew("observer") && f.observer && !node.Follower:
 		return fmt.Errorf("--observer: this node takes part in Raft; run `gatesync demote %s --observer`, or omit the flag", cfg.Name)
 	}
 	running, _ := a.configInForce(cmd.Context()) // otherwise no port counts as its own
