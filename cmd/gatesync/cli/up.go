@@ -111,6 +111,7 @@ the file. The others wait for that file, and all keep its token valid.`,
 		case err != nil:
 			return err
 		}
+		a.warnOfVariables(cmd.Context(), &f)
 		if err := a.printFacts(upResult{Changed: f.changed, Changes: list(f.changes), Gateways: list(f.jsonGateways())}); done || err != nil {
 			return err
 		}

@@ -144,3 +144,13 @@ func (a *app) refuseChange(c up.Change, running config.Config, service bool) err
 	}
 	return nil
 }
+
+// warnOfVariables names each variable of the daemon that overrides a flag of up.
+func (a *app) warnOfVariables(ctx context.Context, f *upFlags) {
+	now, _ := a.settings(ctx, false) // the start of the daemon reports bad settings
+	for _, s := range now.InForce {
+		if typed, given := f.asked.Settings[s.Key]; given && typed != s.Value && strings.HasPrefix(s.From, config.EnvPrefix) {
+			fmt.Fprintf(a.Stderr, "warning: %s is %q and not %q, because %s overrides the flag; unset it\n", s.Key, s.Value, typed, s.From)
+		}
+	}
+}
