@@ -138,11 +138,13 @@ func (a *app) checkUsable(ctx context.Context, trees []config.Tree) error {
 	return err
 }
 
+// inUnits reports whether the units of the systemd service depend on a key.
+func inUnits(key string) bool {
+	return isTreeKey(key, ".path", ".link", ".standby", ".hooks.check", ".hooks.apply", ".hooks.switch", ".hooks.privileged")
+}
+
 // concernsService reports whether changed keys may need other units for a running systemd service.
 func (a *app) concernsService(ctx context.Context, changed []string) bool {
-	inUnits := func(key string) bool {
-		return isTreeKey(key, ".path", ".link", ".standby", ".hooks.check", ".hooks.apply", ".hooks.switch", ".hooks.privileged")
-	}
 	return slices.ContainsFunc(changed, inUnits) && config.HasService(a.dataDir) && systemd.Active(ctx)
 }
 

@@ -77,6 +77,8 @@ func (a *app) applyChanges(ctx context.Context, f *upFlags) error {
 		if f.service && !a.serviceIsCurrent(ctx) {
 			f.changed = true
 			fmt.Fprintln(a.textOut(), "the service would be started anew")
+		} else if f.service && slices.ContainsFunc(f.changes, func(c up.Change) bool { return inUnits(c.Key) }) {
+			fmt.Fprintln(a.textOut(), "the service would be restarted, unless it already has the rights for these trees and hooks")
 		}
 		fmt.Fprintln(a.textOut(), "nothing was changed: run the command without --dry-run")
 		return nil
