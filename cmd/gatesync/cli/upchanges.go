@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
@@ -124,11 +125,11 @@ func (a *app) compareFlags(cmd *cobra.Command, f *upFlags, cfg config.Config, la
 		return fmt.Errorf("--observer: this node takes part in Raft; run `gatesync demote %s --observer`, or omit the flag", cfg.Name)
 	}
 	running, _ := a.configInForce(cmd.Context()) // otherwise no port counts as its own
-	return errors.Join(lists.Map(f.changes, func(c up.Change) error { return a.refuseChange(c, running, f.service) })...)
+	return errors.Join(lists.Map(f.changes, func(c up.Change) error { return a.refuseChange(cmd.Context(), c, running, f.service) })...)
 }
 
 // refuseChange returns an error if the daemon could not run with a change.
-func (a *app) refuseChange(c up.Change, running config.Config, service bool) error {
+func (a *app) refuseChange(ctx context.Context, c up.Change, running config.Config, service bool) error {
 	if c.Key == "tls.ca" && (c.From == "" || c.To == "") {
 		return errors.New("--tls-ca: a cluster cannot change between its own CA and your PKI; omit the flag")
 	}
@@ -139,8 +140,8 @@ func (a *app) refuseChange(c up.Change, running config.Config, service bool) err
 	}
 	number, _ := strconv.Atoi(port)
 	switch err := a.tryListen(c.To); {
-	case service && !strings.HasSuffix(own, ":"+port) && number > 0 && number < 1024:
-		return fmt.Errorf("--%s: the service may only use ports from 1024; nothing was changed", c.Key)
+	case service && !strings.HasSuffix(own, ":"+port) && number > 0 && number < 1024 && !systemd.MayUseLowPorts(ctx):
+		return fmt.Errorf("--%s: the service may only use ports from 1024, because its unit lacks CAP_NET_BIND_SERVICE; nothing was changed", c.Key)
 	case err != nil && (!errors.Is(err, syscall.EADDRINUSE) || !strings.HasSuffix(own, ":"+port)):
 		return fmt.Errorf("%w; nothing was changed", config.ListenError("--"+c.Key, c.To, err))
 	}

@@ -66,6 +66,14 @@ func User(ctx context.Context) (string, error) {
 	return cmp.Or(properties["User"], "root"), nil
 }
 
+// MayUseLowPorts reports whether the unit lets the daemon listen on ports below 1024.
+func MayUseLowPorts(ctx context.Context) bool {
+	out, err := Systemctl(ctx, "show", "--property=User,AmbientCapabilities,CapabilityBoundingSet", Unit)
+	_, unit := inheritedSettings(out)
+	has := func(set string) bool { return strings.Contains(unit[set], "cap_net_bind_service") }
+	return err == nil && has("CapabilityBoundingSet") && (has("AmbientCapabilities") || cmp.Or(unit["User"], "root") == "root")
+}
+
 // HandOver gives a data directory to a user, unless its node is the user's already.
 func HandOver(dir, name string) error {
 	u, err := fsuser.Lookup(name)
