@@ -56,7 +56,9 @@ func (a *app) showTrees(s status.Settings) error {
 // showEditedTree says whether add or remove has changed a tree. With --json it lists all trees.
 func (a *app) showEditedTree(ctx context.Context, name string, changed bool) error {
 	s, err := a.settings(ctx, false)
-	s.ClusterTrees = append(s.ClusterTrees, status.ClusterTree{Name: name})
+	if changed { // a tree that has just ended needs a row for that
+		s.ClusterTrees = append(s.ClusterTrees, status.ClusterTree{Name: name})
+	}
 	trees := lists.Map(listTrees(s), func(t listedTree) listedTree { return listedTree{t.Name, t.Path, new(changed && t.Name == name)} })
 	result := map[bool]string{true: "has the new options", false: "is as asked already; nothing was changed"}[changed]
 	return cmp.Or(err, a.printResult(trees, "tree %s %s\n", name, result))
