@@ -157,7 +157,7 @@ func (a *app) joinSettings(cmd *cobra.Command, f *joinFlags) (cfg config.Config,
 	}
 	return cfg, offline.JoinOptions{
 		Token: cmp.Or(config.Typed(f.token), a.env("TOKEN", "")), Adopt: f.adopt, Again: f.again, Follower: f.observer, Witness: f.witness,
-		FindTrees: !f.witness && !f.again && len(cfg.Trees) == 0, FindName: !f.named && !f.prepared,
+		FindTrees: !f.witness && !f.again && len(cfg.Trees) == 0, FindName: !f.named,
 		Equip: f.equip(cmd.Context(), a), Optional: f.optionalTrees(), Version: a.Version,
 		CheckFound: func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) },
 	}, nil

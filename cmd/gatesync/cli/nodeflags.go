@@ -30,7 +30,7 @@ type nodeFlags struct {
 	trees     []string
 	treeless  bool       // the trees may be missing: a witness, or a joiner that finds them
 	startsNow bool       // the daemon follows at once, so its port must be free
-	named     bool       // an operator has chosen the name; set by config
+	named     bool       // an operator has chosen the name; set by config or nameTemplate
 	asked     up.Request // set by request
 }
 

@@ -19,6 +19,7 @@ import (
 // The scripts have these additional commands:
 //
 //	node NAME [FLAG…]   creates a node; gw1 founds the cluster, and others join it
+//	port VARIABLE       reserves an address, and sets the variable to it
 //	exits CODE ARG…     runs a program, and requires that exit code
 //	eventually TEXT ARG…  repeats a program until its output contains the text
 //
@@ -28,7 +29,9 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:   filepath.Join("testdata", "script"),
 		Setup: installNodePrograms,
-		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"node": scriptNode, "exits": scriptExits, "eventually": scriptEventually},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"node": scriptNode, "port": scriptPort, "exits": scriptExits, "eventually": scriptEventually,
+		},
 	})
 }
 
@@ -63,6 +66,13 @@ func scriptNode(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	command = append(command, "--name", name, "--listen", port.Addr.String(), "--http", "", "--tree", "server="+ts.MkAbs(name+"/tree"))
 	ts.Check(ts.Exec(name, append(command, args[1:]...)...))
+}
+
+func scriptPort(ts *testscript.TestScript, _ bool, args []string) {
+	port, err := freeport.Reserve()
+	ts.Check(err)
+	ts.Defer(port.Release)
+	ts.Setenv(args[0], port.Addr.String())
 }
 
 func scriptExits(ts *testscript.TestScript, _ bool, args []string) {

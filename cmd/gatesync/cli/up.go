@@ -89,6 +89,9 @@ the file. The others wait for that file, and all keep its token valid.`,
 		}
 		_, f.absent = datadir.Dir(a.dataDir).ReadNode()
 		f.prepared = errors.Is(f.absent, fs.ErrNotExist) && config.Missing(a.dataDir) == nil
+		if err := a.nameTemplate(&f); err != nil {
+			return err
+		}
 		if cfg, _ := a.load(nil); f.prepared && len(f.members) == 0 { // the set-up reports bad settings
 			f.members = cfg.Seeds
 		}
@@ -129,6 +132,25 @@ the file. The others wait for that file, and all keep its token valid.`,
 		return a.serve(cmd, f.seedFlags(cfg), f.credential)
 	}
 	return a.jsonFlag(cmd)
+}
+
+// nameTemplate adds the name to a settings file that has none. An existing node keeps its name, because the template
+// may have been written again.
+func (a *app) nameTemplate(f *upFlags) error {
+	_, err := config.Load(a.dataDir, config.Source{})
+	wrong, ok := errors.AsType[*config.ValueError](err)
+	f.named = !ok || wrong.Key != "name" || wrong.Value != ""
+	if f.named || !f.prepared && a.env("NAME", "") != "" {
+		return nil
+	}
+	self, _ := datadir.Dir(a.dataDir).ReadNode() // a new node has none
+	chosen := cmp.Or(f.settings.Name, a.env("NAME", ""), self.Name)
+	name := cmp.Or(chosen, a.hostName())
+	f.named, f.changes = chosen != "", []up.Change{{Key: "name", To: name}}
+	if f.dryRun { // the file stays as it is, so the later steps read the name from a variable
+		a.Environ = append(slices.Clone(a.Environ), config.EnvPrefix+"NAME="+name)
+	}
+	return up.Write(a.dataDir, f.changes, f.dryRun)
 }
 
 // setUp creates or changes the node. It reports whether the command is done, and so runs no daemon itself.
@@ -252,6 +274,9 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 		}
 	}
 	res, err := a.foundOrJoin(cmd, f)
+	if err == nil && f.prepared && !f.named { // another node may have had the default name
+		err = config.Set(a.dataDir, "name", res.Name)
+	}
 	if err == nil {
 		err = a.finishNode(&f.nodeFlags, res.Made)
 	}
