@@ -23,10 +23,14 @@ import (
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // turnTimeout is how long a command waits for another one that runs the node.
 const turnTimeout = time.Minute
+
+// restartTimeout is how long a resync waits for a daemon that has stopped. After an outage it may restart to rejoin.
+const restartTimeout = 5 * time.Second
 
 // nodeFunc is the part of a command that talks to the node.
 type nodeFunc func(context.Context, pb.LocalClient) error
@@ -102,11 +106,24 @@ func (a *app) editNode(ctx context.Context, dryRun bool, fn nodeFunc) error {
 }
 
 // withNode calls withDaemon if a daemon runs or is starting. Otherwise it runs the node in this
-// process, and calls without.
+// process, and calls without. A repeatable command asks a daemon again after its restart.
 func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nodeFunc) error {
-	askDaemon := func() error { return a.runningNode(ctx, withDaemon) }
+	askDaemon := func() error {
+		err := a.runningNode(ctx, withDaemon)
+		for end := time.Now().Add(restartTimeout); use.Repeatable && time.Now().Before(end) && mayRestart(err); {
+			if wait.For(ctx, time.Second) != nil {
+				break
+			}
+			if a.daemonAnswers(ctx) {
+				err = a.runningNode(ctx, withDaemon)
+			}
+		}
+		return err
+	}
 	if !local.Absent(ctx, a.dataDir) || config.Missing(a.dataDir) != nil {
-		return askDaemon()
+		if err := askDaemon(); !use.Repeatable || !notRunning(err) || !local.Absent(ctx, a.dataDir) {
+			return err
+		} // otherwise the daemon has stopped just after it was found
 	}
 	if use.useService && os.Geteuid() == 0 && config.HasService(a.dataDir) && systemd.Owns(ctx, datadir.Dir(a.dataDir).NodePath()) {
 		return a.withService(ctx, use.quiet, askDaemon)

@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/pieces"
@@ -20,7 +17,6 @@ import (
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 func (a *app) resyncCmd() *cobra.Command {
@@ -103,9 +99,6 @@ then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
 // that only reads.
 const resyncTurnTimeout = 10 * time.Second
 
-// restartTimeout is how long a resync waits for a daemon that has stopped. After an outage it may restart to rejoin.
-const restartTimeout = 5 * time.Second
-
 // resync asks the daemon to synchronize, or does the work itself if no daemon is running.
 func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, use nodeUse, r *resyncReport) error {
 	begun := time.Now()
@@ -127,24 +120,8 @@ func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, use nodeUse, r 
 	if use.From != "" {
 		unused = "the running daemon does the resync and knows the members, so --from has no effect"
 	}
-	withDaemon := func(ctx context.Context, c pb.LocalClient) error {
-		err := run(unused)(ctx, c)
-		if !use.Repeatable || status.Code(err) != codes.Unavailable || errors.Is(err, cluster.ErrNoQuorum) {
-			return err
-		}
-		for end := time.Now().Add(restartTimeout); time.Now().Before(end) && wait.For(ctx, time.Second) == nil; {
-			if a.daemonAnswers(ctx) {
-				return a.withLocal(ctx, func(c pb.LocalClient) error { return run("")(ctx, c) })
-			}
-		}
-		return err
-	}
 	without := run("no daemon is running, so this command does the resync itself")
-	err := a.withNode(ctx, use, withDaemon, without)
-	if notRunning(err) && !errors.Is(err, fs.ErrPermission) && wait.For(ctx, restartTimeout) == nil { // it stopped just after it was found
-		err = a.withNode(ctx, use, withDaemon, without)
-	}
-	return a.adviseError(err)
+	return a.adviseError(a.withNode(ctx, use, run(unused), without))
 }
 
 // resyncReport collects and prints the results of a resync.

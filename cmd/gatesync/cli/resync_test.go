@@ -8,8 +8,13 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
+	"github.com/gatesync/gatesync/node"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // stoppingDaemon is the real network, except that the first connection succeeds.
@@ -39,4 +44,30 @@ func TestResyncOutlastsADaemonThatStopsAtItsStart(t *testing.T) {
 	if code := (Program{Stdout: &out, Stderr: &out}).Run(ctx, []string{"resync", data}); code != 0 {
 		t.Errorf("exit code %d: %s", code, &out)
 	}
+}
+
+func TestARepeatableCommandAsksARestartedDaemonAgain(t *testing.T) {
+	t.Parallel()
+	ctx := platform.With(t.Context(), platform.Host{Network: new(closingDaemon)})
+	for repeatable, want := range map[bool]int{false: 1, true: 2} {
+		calls := 0
+		use := nodeUse{VisitOptions: node.VisitOptions{Repeatable: repeatable}}
+		err := (&app{dataDir: t.TempDir()}).withNode(ctx, use, func(context.Context, pb.LocalClient) error {
+			if calls++; calls == 1 {
+				return status.Error(codes.Unavailable, "the daemon stops")
+			}
+			return nil
+		}, nil)
+		if calls != want || (err == nil) != repeatable {
+			t.Errorf("repeatable %t: %d calls, want %d: %v", repeatable, calls, want, err)
+		}
+	}
+}
+
+// closingDaemon accepts every connection, and closes it.
+type closingDaemon struct{ platform.Network }
+
+func (closingDaemon) Dial(context.Context, string, string) (net.Conn, error) {
+	conn, other := net.Pipe()
+	return conn, other.Close()
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 	"time"
 
@@ -83,6 +84,12 @@ The exit code is 1 if a gateway does not run the revision, 4 if a change is held
 	return a.jsonFlag(cmd)
 }
 
+// mayRestart reports whether a call has failed because the daemon has stopped.
+func mayRestart(err error) bool {
+	return notRunning(err) && !errors.Is(err, fs.ErrPermission) ||
+		status.Code(err) == codes.Unavailable && !errors.Is(err, cluster.ErrNoQuorum)
+}
+
 // awaitAnswer asks the daemon again after it has restarted, which it does for a takeover or a rejoin.
 func (a *app) awaitAnswer(ctx context.Context, req *pb.WaitRequest, tree string, paths []string) (res *pb.WaitResponse, ended error) {
 	timeout := time.Duration(req.GetTimeoutNs())
@@ -97,8 +104,7 @@ func (a *app) awaitAnswer(ctx context.Context, req *pb.WaitRequest, tree string,
 		if notRunning(err) {
 			return nil, cmp.Or(ended, err)
 		}
-		restarts := status.Code(err) == codes.Unavailable && !errors.Is(err, cluster.ErrNoQuorum)
-		if ended = err; !restarts || timeout > 0 && time.Now().After(end) || wait.For(ctx, 100*time.Millisecond) != nil {
+		if ended = err; !mayRestart(err) || timeout > 0 && time.Now().After(end) || wait.For(ctx, 100*time.Millisecond) != nil {
 			return res, err
 		}
 	}
