@@ -18,18 +18,14 @@ func AddTrees(dataDir string, trees []Tree) error { return Edit(dataDir, trees, 
 
 // Edit is AddTrees and SetAll in one step. A dry run only checks the result.
 func Edit(dataDir string, trees []Tree, pairs [][2]string, dryRun bool) error {
-	return editSettings(dataDir, func(old []byte) (text []byte, err error) {
+	return editSettings(dataDir, dryRun, func(old []byte) (text []byte, err error) {
 		text = old
 		for _, t := range slices.Backward(trees) {
 			if text, err = withTree(text, t); err != nil {
 				return nil, err
 			}
 		}
-		if text, err = withValues(text, pairs); err != nil || !dryRun {
-			return text, err
-		}
-		_, _, err = Check(text, Path(dataDir), dataDir, Source{})
-		return old, err
+		return withValues(text, pairs)
 	})
 }
 
@@ -83,7 +79,7 @@ func withTree(file []byte, t Tree) ([]byte, error) {
 
 // RemoveTree removes a tree from the settings file. Comments and everything else in the file stay.
 func RemoveTree(dataDir, name string) error {
-	return editSettings(dataDir, func(file []byte) ([]byte, error) {
+	return editSettings(dataDir, false, func(file []byte) ([]byte, error) {
 		want, err := Parse(file)
 		if err != nil {
 			return nil, err

@@ -37,7 +37,7 @@ func withValues(text []byte, pairs [][2]string) (_ []byte, err error) {
 
 // Unset removes a key from the settings file, in the way of Set. A key that is not there is no error.
 func Unset(dataDir, key string) error {
-	return editSettings(dataDir, func(old []byte) ([]byte, error) { return withoutKey(old, key) })
+	return editSettings(dataDir, false, func(old []byte) ([]byte, error) { return withoutKey(old, key) })
 }
 
 // Restore puts an earlier text of the settings file back, to undo an edit.
@@ -45,8 +45,8 @@ func Restore(dataDir string, text []byte) error {
 	return editFile(Path(dataDir), func([]byte) ([]byte, error) { return text, nil })
 }
 
-// editSettings replaces the settings file of a data directory, if the new text is valid.
-func editSettings(dataDir string, edit func([]byte) ([]byte, error)) error {
+// editSettings replaces the settings file of a data directory, if the new text is valid. A dry run only checks the text.
+func editSettings(dataDir string, dryRun bool, edit func([]byte) ([]byte, error)) error {
 	file, err := filepath.EvalSymlinks(Path(dataDir))
 	if err != nil {
 		return cmp.Or(Missing(dataDir), err)
@@ -57,6 +57,9 @@ func editSettings(dataDir string, edit func([]byte) ([]byte, error)) error {
 			return nil, err
 		}
 		_, _, err = Check(text, file, dataDir, Source{})
+		if dryRun {
+			return old, err
+		}
 		return text, err
 	})
 }
