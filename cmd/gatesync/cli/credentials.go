@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/smallfile"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
@@ -21,24 +21,6 @@ import (
 
 // secretFormatInterval is the time between attempts to set a secret while older members run.
 const secretFormatInterval = 5 * time.Second
-
-// readCredential returns the token or the secret in a file.
-func readCredential(path string) (string, error) {
-	return decodeCredential(smallfile.Read(path, smallfile.Token))
-}
-
-// decodeCredential reads a token or a secret as editors and shells save it, so that it means
-// the same as in a variable.
-func decodeCredential(b []byte, err error) (string, error) {
-	if err != nil {
-		return "", err
-	}
-	text, err := config.Text(b)
-	if err != nil { // it may quote the secret
-		return "", errors.New("the file is not plain text: save it as UTF-8")
-	}
-	return config.Typed(text), nil
-}
 
 func secretFileFlag(cmd *cobra.Command, file *string) {
 	pathVar(cmd.Flags(), file, "secret-file", "file with the cluster's join secret (see 'gatesync secret')")
@@ -49,7 +31,7 @@ func secretFileFlag(cmd *cobra.Command, file *string) {
 func (a *app) joinSecret(file string) (secret transport.Secret, err error) {
 	from, text := config.EnvPrefix+"SECRET", a.env("SECRET", "")
 	if file = cmp.Or(file, a.env("SECRET_FILE", "")); file != "" {
-		if text, err = readCredential(file); err != nil {
+		if text, err = up.ReadCredential(file); err != nil {
 			// The path is left out, because it may be the secret itself, given by mistake.
 			return secret, fmt.Errorf("cannot read the file of --secret-file or %sSECRET_FILE: %w", config.EnvPrefix, withoutPath(err))
 		}

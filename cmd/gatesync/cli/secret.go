@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
@@ -98,7 +99,7 @@ func (a *app) nextSecret(file string) (transport.Secret, error) {
 	case "":
 		return transport.Secret{}, errors.New("--secret-file is missing: " + newSecretAdvice)
 	case "-":
-		text, err := decodeCredential(smallfile.ReadAll(a.Stdin, "the input", smallfile.Token))
+		text, err := up.DecodeCredential(smallfile.ReadAll(a.Stdin, "the input", smallfile.Token))
 		if err != nil {
 			return transport.Secret{}, err
 		}

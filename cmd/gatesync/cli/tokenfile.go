@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
@@ -91,7 +92,7 @@ func (f *tokenFile) renew(ctx context.Context, c pb.LocalClient) (delay time.Dur
 
 // token returns the text in the file, or "" if it cannot be read.
 func (f *tokenFile) token() string {
-	text, _ := readCredential(f.path)
+	text, _ := up.ReadCredential(f.path)
 	return text
 }
 

@@ -241,16 +241,11 @@ func (f *upFlags) complete(a *app, args []string) error {
 // credential returns what the daemon shows to join again. The token file is read each time, because
 // its token is renewed.
 func (f *upFlags) credential() (node.Credential, error) {
-	c := node.Credential{Token: f.token, Secret: f.secret}
-	if c.Token != "" || f.tokenFile == "" {
-		return c, nil
+	token, err := up.Options{TokenFile: f.tokenFile, Join: offline.JoinOptions{Token: f.token}}.Token()
+	if !f.secret.IsZero() { // the secret is enough
+		err = nil
 	}
-	token, err := readCredential(f.tokenFile)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && f.secret.IsZero() {
-		return c, fmt.Errorf("--token-file: %w", err)
-	}
-	c.Token = token
-	return c, nil
+	return node.Credential{Token: token, Secret: f.secret}, err
 }
 
 // resume compares the list, the token and the secret with those of the existing node.

@@ -49,7 +49,7 @@ func (f *tokenFacts) ask(ctx context.Context, address, own string, tok transport
 
 // readTokenFacts asks the listed addresses about the token, and warns about one that is of no use.
 func readTokenFacts(ctx context.Context, o Options, newList bool) tokenFacts {
-	typed, readErr := o.token()
+	typed, readErr := o.Token()
 	tok, parseErr := transport.ParseToken(typed)
 	node, nodeErr := datadir.Dir(o.Config.DataDir).ReadNode()
 	id, idErr := transport.LoadIdentity(datadir.IdentityFiles(o.Config))

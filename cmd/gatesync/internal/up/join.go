@@ -18,21 +18,35 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
-// token returns the token for a join, or "" if there is none yet. The file is read each time, because
+// ReadCredential returns the token or the secret in a file.
+func ReadCredential(path string) (string, error) {
+	return DecodeCredential(smallfile.Read(path, smallfile.Token))
+}
+
+// DecodeCredential reads a token or a secret as editors and shells save it, so that it means
+// the same as in a variable.
+func DecodeCredential(b []byte, err error) (string, error) {
+	if err != nil {
+		return "", err
+	}
+	text, err := config.Text(b)
+	if err != nil { // it may quote the secret
+		return "", errors.New("the file is not plain text: save it as UTF-8")
+	}
+	return config.Typed(text), nil
+}
+
+// Token returns the token for a join, or "" if there is none yet. The file is read each time, because
 // a member writes and renews it.
-func (o Options) token() (string, error) {
+func (o Options) Token() (string, error) {
 	if o.Join.Token != "" || o.TokenFile == "" {
 		return o.Join.Token, nil
 	}
-	b, err := smallfile.Read(o.TokenFile, smallfile.Token)
+	token, err := ReadCredential(o.TokenFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("--token-file: %w", err)
 	}
-	text, err := config.Text(b)
-	if err != nil {
-		return "", fmt.Errorf("--token-file: %w", err)
-	}
-	return config.Typed(text), nil
+	return token, nil
 }
 
 // renewalTimeout is how long a node waits for the members to replace a refused token in its file.
@@ -44,7 +58,7 @@ func (o Options) tokenRenewed(ctx context.Context, refused string) bool {
 		return false
 	}
 	return await.PollWithin(ctx, renewalTimeout, minAttemptInterval, func() bool {
-		token, err := o.token()
+		token, err := o.Token()
 		return err == nil && token != refused
 	}) == nil
 }

@@ -103,7 +103,7 @@ func Make(ctx context.Context, o Options) (Result, error) {
 
 // foundAlone founds a cluster without a list, unless a token shows that one exists.
 func foundAlone(ctx context.Context, o Options) (Result, error) {
-	switch token, err := o.token(); {
+	switch token, err := o.Token(); {
 	case err != nil:
 		return Result{}, err
 	case token != "" && o.TokenFile != "":
@@ -138,7 +138,7 @@ func (m *maker) run(ctx context.Context) (Result, error) {
 
 // attempt asks the listed nodes once, and joins or founds if it can. Otherwise it says what the node waits for.
 func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err error) {
-	token, err := m.token()
+	token, err := m.Token()
 	if err != nil {
 		return res, "", err
 	}

@@ -66,7 +66,7 @@ func (o Options) previewToken(ctx context.Context, via string) (transport.Token,
 	if !o.Join.Secret.IsZero() {
 		return offline.RedeemSecret(ctx, via, o.Join.Secret)
 	}
-	typed, err := o.token()
+	typed, err := o.Token()
 	if typed == "" {
 		return transport.Token{}, fmt.Errorf("%w: %w", ErrNoListing, cmp.Or(err, ErrNoToken))
 	}
