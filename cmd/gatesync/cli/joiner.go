@@ -102,7 +102,7 @@ func (a *app) dryJoin(cmd *cobra.Command, f *joinFlags, members []string, tokenF
 	if o.Join.Secret, err = a.joinSecret(f.secretFile); err != nil {
 		fmt.Fprintf(a.Stderr, "warning: %v\n", err)
 	}
-	previews, err := up.PreviewJoin(cmd.Context(), o, rulesOnDisk)
+	previews, err := up.PreviewJoin(cmd.Context(), o)
 	switch {
 	case errors.Is(err, up.ErrNoListing) && (len(f.requests) > 0 || f.prepared): // the plan needs no cluster
 		fmt.Fprintf(a.Stderr, "warning: %v\n", err)

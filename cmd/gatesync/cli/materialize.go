@@ -142,7 +142,6 @@ type materialization struct {
 	dirs    uint64
 	links   uint64
 	bytes   uint64
-	seen    uint64
 	// The file whose content is being received.
 	path  manifest.Path
 	entry manifest.Entry
@@ -241,8 +240,8 @@ func (m *materialization) countEntry() {
 	default:
 		m.links++
 	}
-	m.seen++
-	m.bar.show(&pb.Progress{Tree: m.tree, Done: m.seen, Total: m.head.GetEntries(), BytesDone: m.bytes, BytesTotal: m.head.GetBytes()})
+	done := m.files + m.dirs + m.links
+	m.bar.show(&pb.Progress{Tree: m.tree, Done: done, Total: m.head.GetEntries(), BytesDone: m.bytes, BytesTotal: m.head.GetBytes()})
 }
 
 // whole returns an error unless everything that was announced has been received. err is the
@@ -254,8 +253,8 @@ func (m *materialization) whole(err error) error {
 	if err != nil {
 		return err
 	}
-	if len(m.missing) == 0 && m.seen != m.head.GetEntries() {
-		return fmt.Errorf("only %d of %d entries were received, because the daemon has ended: try again", m.seen, m.head.GetEntries())
+	if seen := m.files + m.dirs + m.links; len(m.missing) == 0 && seen != m.head.GetEntries() {
+		return fmt.Errorf("only %d of %d entries were received, because the daemon has ended: try again", seen, m.head.GetEntries())
 	}
 	return nil
 }

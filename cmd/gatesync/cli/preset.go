@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -111,11 +111,11 @@ func newPresetSwitch(t config.Tree, to string, cluster config.Tree) (presetSwitc
 	if from == "plain" {
 		from = cmp.Or(cluster.Preset, from)
 	}
-	before, err := rulesOnDisk(t.Path, from, slices.Concat(cluster.Ignore, t.Ignore))
+	before, err := up.RulesOnDisk(t.Path, from, slices.Concat(cluster.Ignore, t.Ignore))
 	if err != nil {
 		return s, err
 	}
-	after, err := rulesOnDisk(t.Path, to, slices.Concat(cluster.Ignore, t.Ignore, s.Patterns))
+	after, err := up.RulesOnDisk(t.Path, to, slices.Concat(cluster.Ignore, t.Ignore, s.Patterns))
 	if err != nil {
 		return s, err
 	}
@@ -141,17 +141,6 @@ func newPresetSwitch(t config.Tree, to string, cluster config.Tree) (presetSwitc
 		return s, fmt.Errorf("scan tree %s: %w", t.Name, err)
 	}
 	return s, nil
-}
-
-// rulesOnDisk returns the rules of a preset for the directory root.
-func rulesOnDisk(root, preset string, patterns []string) (*manifest.Ignore, error) {
-	ig, err := manifest.NewIgnore(preset, patterns)
-	return ig.Unpacked(func(dir manifest.Path) bool {
-		return slices.ContainsFunc(manifest.UnpackedSigns(dir), func(p manifest.Path) bool {
-			_, err := os.Lstat(filepath.Join(root, string(p)))
-			return err == nil
-		})
-	}), err
 }
 
 func (a *app) showPresetSwitch(s presetSwitch) {

@@ -26,11 +26,10 @@ const (
 
 // recovery is a recovery that this command or the daemon carries out.
 type recovery struct {
-	daemon pb.RecoveryClient // nil if none runs
-	facts  offline.RecoveryFacts
-	do     func() (offline.Recovered, error)
-	close  func() error
-	next   string // what the operator does afterwards
+	facts offline.RecoveryFacts
+	do    func() (offline.Recovered, error)
+	close func() error
+	next  string // what the operator does afterwards
 }
 
 // openRecovery collects the facts from the data directory, or from the daemon that uses it.
@@ -43,8 +42,7 @@ func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, er
 	if running := (*datadir.RunningError)(nil); !errors.As(openErr, &running) || local.Absent(ctx, cfg.DataDir) {
 		return recovery{}, openErr
 	}
-	daemon := pb.NewRecoveryClient(daemonCalls{a})
-	res, err := daemon.Recover(ctx, &pb.RecoverRequest{Inspect: true})
+	res, err := pb.NewRecoveryClient(daemonCalls{a}).Recover(ctx, &pb.RecoverRequest{Inspect: true})
 	if status.Code(err) == codes.Unimplemented { // an older daemon must be stopped
 		err = openErr
 	}
@@ -52,38 +50,38 @@ func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, er
 		return recovery{}, err
 	}
 	r := recovery{
-		daemon: daemon,
-		close:  func() error { return nil },
-		next:   "the daemon keeps running, and commits the edits that have waited.",
+		close: func() error { return nil },
+		next:  "the daemon keeps running, and commits the edits that have waited.",
 	}
-	r.do = func() (offline.Recovered, error) { return r.inDaemon(ctx, cfg.DataDir, res) }
+	r.do = func() (offline.Recovered, error) { return a.recoverInDaemon(ctx, r.facts, res) }
 	err = json.Unmarshal(res.GetFacts(), &r.facts)
 	return r, err
 }
 
-// inDaemon has the daemon recover its node, and waits until it has opened that again.
-func (r recovery) inDaemon(ctx context.Context, dataDir string, before *pb.RecoverResponse) (done offline.Recovered, err error) {
+// recoverInDaemon has the daemon recover its node, and waits until it has opened that again.
+func (a *app) recoverInDaemon(ctx context.Context, f offline.RecoveryFacts, before *pb.RecoverResponse) (done offline.Recovered, err error) {
 	ctx, cancel := context.WithTimeout(ctx, daemonRecoveryTimeout)
 	defer cancel()
-	_, err = r.daemon.Recover(ctx, &pb.RecoverRequest{Inspect: true, Begin: true})
+	daemon := pb.NewRecoveryClient(daemonCalls{a})
+	_, err = daemon.Recover(ctx, &pb.RecoverRequest{Inspect: true, Begin: true})
 	if status.Code(err) == codes.FailedPrecondition { // otherwise the daemon may have closed its socket before the answer was sent
 		return done, err
 	}
-	for res := before; err != nil || res.GetOpenedNs() == before.GetOpenedNs(); res, err = r.daemon.Recover(ctx, &pb.RecoverRequest{}) {
+	for res := before; err != nil || res.GetOpenedNs() == before.GetOpenedNs(); res, err = daemon.Recover(ctx, &pb.RecoverRequest{}) {
 		if err := wait.For(ctx, daemonRecoveryInterval); err != nil {
 			return done, fmt.Errorf("the daemon has not finished the recovery; see its log: %w", err)
 		}
 	}
-	file, err := datadir.Dir(dataDir).ReadNode()
+	file, err := datadir.Dir(a.dataDir).ReadNode()
 	if err != nil {
 		return done, err
 	}
 	now := file.CurrentIncarnation()
-	if now.Number() <= r.facts.Incarnation {
+	if now.Number() <= f.Incarnation {
 		return done, errors.New("the daemon could not recover the cluster, and runs as before: see its log")
 	}
 	return offline.Recovered{
-		Cluster: r.facts.Cluster, Node: r.facts.Node, Incarnation: now.Number(), Revision: r.facts.Revision,
-		OldLog: datadir.Dir(dataDir).OldRaft(now),
+		Cluster: f.Cluster, Node: f.Node, Incarnation: now.Number(), Revision: f.Revision,
+		OldLog: datadir.Dir(a.dataDir).OldRaft(now),
 	}, nil
 }

@@ -45,13 +45,21 @@ type Preview struct {
 	Replicated []manifest.Path `json:"replicated"`
 }
 
-// IgnoreOnDisk compiles the rules of the tree in a directory.
-type IgnoreOnDisk func(root, preset string, patterns []string) (*manifest.Ignore, error)
+// RulesOnDisk returns the rules of a preset for the directory root.
+func RulesOnDisk(root, preset string, patterns []string) (*manifest.Ignore, error) {
+	ig, err := manifest.NewIgnore(preset, patterns)
+	return ig.Unpacked(func(dir manifest.Path) bool {
+		return slices.ContainsFunc(manifest.UnpackedSigns(dir), func(p manifest.Path) bool {
+			_, err := os.Lstat(filepath.Join(root, string(p)))
+			return err == nil
+		})
+	}), err
+}
 
 // PreviewJoin compares this machine's trees with those of the first member that answers. It writes nothing, and the token stays valid.
-func PreviewJoin(ctx context.Context, o Options, compile IgnoreOnDisk) (all []Preview, err error) {
+func PreviewJoin(ctx context.Context, o Options) (all []Preview, err error) {
 	for _, via := range o.Members {
-		all, err = previewVia(ctx, o, via, compile)
+		all, err = previewVia(ctx, o, via)
 		if isTemporary(err) || status.Code(err) == codes.Unimplemented {
 			err = fmt.Errorf("%w: %w", ErrNoListing, err)
 		}
@@ -73,7 +81,7 @@ func (o Options) previewToken(ctx context.Context, via string) (transport.Token,
 	return transport.ParseToken(typed)
 }
 
-func previewVia(ctx context.Context, o Options, via string, compile IgnoreOnDisk) (all []Preview, err error) {
+func previewVia(ctx context.Context, o Options, via string) (all []Preview, err error) {
 	tok, err := o.previewToken(ctx, via)
 	if err != nil {
 		return nil, err
@@ -115,7 +123,7 @@ func previewVia(ctx context.Context, o Options, via string, compile IgnoreOnDisk
 				return nil, err
 			}
 		}
-		p, err := compare(t, treelink.Connected(cfg.Trees, t.Name), files, compile)
+		p, err := compare(t, treelink.Connected(cfg.Trees, t.Name), files)
 		if err != nil {
 			return nil, fmt.Errorf("%w: tree %s: %w", ErrNoListing, t.Name, err)
 		}
@@ -174,10 +182,10 @@ func (l lister) files(ctx context.Context, t *config.Tree) (map[manifest.Path]ma
 }
 
 // compare sorts the files of a directory by what the cluster has. It changes files.
-func compare(t config.Tree, connected treelink.Dirs, files map[manifest.Path]manifest.Entry, compile IgnoreOnDisk) (Preview, error) {
+func compare(t config.Tree, connected treelink.Dirs, files map[manifest.Path]manifest.Entry) (Preview, error) {
 	none := []manifest.Path{}
 	preview := Preview{t.Name, t.Path, none, none, none, none}
-	ignore, err := compile(t.Path, t.Preset, t.Ignore)
+	ignore, err := RulesOnDisk(t.Path, t.Preset, t.Ignore)
 	if err != nil {
 		return preview, err
 	}

@@ -18,9 +18,7 @@ func TestPreviewOfChangedKindsAndLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	files := map[manifest.Path]manifest.Entry{"d/x": {Kind: manifest.File}, "f": {Kind: manifest.File}}
-	p, err := compare(config.Tree{Path: dir}, nil, files, func(_, preset string, patterns []string) (*manifest.Ignore, error) {
-		return manifest.NewIgnore(preset, patterns)
-	})
+	p, err := compare(config.Tree{Path: dir}, nil, files)
 	if got := fmt.Sprint(p.Replaced, p.Added, p.Held); err != nil || got != "[d f/deep/in] [d/x f] [link own/x]" {
 		t.Errorf("%s, %v", got, err)
 	}
