@@ -65,16 +65,14 @@ func (a *app) warnOfSecret(err error) {
 func (a *app) offerSecret(ctx context.Context, secret transport.Secret) {
 	var put *pb.PutSecret
 	for said := false; !secret.IsZero(); {
-		err := a.withLocal(ctx, func(c pb.LocalClient) (err error) {
-			if put == nil {
-				if put, err = putSecret(ctx, c, secret); err != nil {
-					return err
-				}
-				put.OnlyFirst = true
-			}
-			_, err = c.SetSecret(ctx, put)
-			return err
-		})
+		var err error
+		if put == nil {
+			put, err = putSecret(ctx, a.ask(), secret)
+		}
+		if err == nil {
+			put.OnlyFirst = true
+			_, err = a.ask().SetSecret(ctx, put)
+		}
 		delay := daemonPollInterval
 		switch status.Code(err) {
 		case codes.OK:

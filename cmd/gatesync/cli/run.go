@@ -7,7 +7,6 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
-	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -15,9 +14,9 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/node"
-	"github.com/gatesync/gatesync/wait"
 )
 
 func (a *app) runCmd() *cobra.Command {
@@ -126,7 +125,13 @@ func (a *app) asDaemon(cmd *cobra.Command) *cobra.Command {
 			return run(cmd, args)
 		}
 		a.daemon = daemonLinks{reload: make(chan struct{}, 1), notifier: systemd.NewNotifier(a.Environ)}
-		defer a.onHangup(a.daemon.reload)()
+		hangups := make(chan os.Signal, 1)
+		defer a.host.Notify(hangups, syscall.SIGHUP)()
+		defer periodic.InBackground(cmd.Context(), func(ctx context.Context) {
+			for range await.Values(ctx, hangups) {
+				await.Offer(a.daemon.reload, struct{}{})
+			}
+		})()
 		if a.daemon.notifier != nil {
 			// By default, Go exits with 2 after a panic or the watchdog's SIGABRT, and the unit takes that for wrong usage.
 			debug.SetTraceback("crash")
@@ -164,23 +169,6 @@ func (a *app) supervisor(cfg config.Config, logger *slog.Logger) func(ctx contex
 		}
 		a.daemon.notifier.Ready(stuck)
 		return systemd.WatchAccess(ctx, dirs)
-	}
-}
-
-// onHangup sends to ch at each SIGHUP until the returned function is called.
-func (a *app) onHangup(ch wait.Signal) (stop func()) {
-	hup := make(chan os.Signal, 1)
-	unsubscribe := a.host.Notify(hup, syscall.SIGHUP)
-	var passing sync.WaitGroup
-	passing.Go(func() {
-		for range hup {
-			ch.Send()
-		}
-	})
-	return func() {
-		unsubscribe()
-		close(hup)
-		passing.Wait()
 	}
 }
 

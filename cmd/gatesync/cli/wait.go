@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/oldernode"
@@ -119,14 +120,11 @@ const (
 
 // awaitSocket gives a daemon that is just starting time to open its socket.
 func (a *app) awaitSocket(ctx context.Context, timeout time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(timeout, daemonOpenTimeout))
-	defer cancel()
-	for begun := time.Now(); config.Missing(a.dataDir) == nil && local.Absent(ctx, a.dataDir); {
+	begun := time.Now()
+	_ = await.PollWithin(ctx, cmp.Or(timeout, daemonOpenTimeout), 20*time.Millisecond, func() bool { // the next call reports a failure
 		gone := time.Since(begun) > daemonStartTimeout && datadir.Dir(a.dataDir).LockHolder() == 0
-		if gone || wait.For(ctx, 20*time.Millisecond) != nil {
-			return
-		}
-	}
+		return gone || config.Missing(a.dataDir) != nil || !local.Absent(ctx, a.dataDir)
+	})
 }
 
 func (a *app) showWait(res *pb.WaitResponse) error {

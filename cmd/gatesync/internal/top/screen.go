@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 )
@@ -54,10 +55,7 @@ func (s *screen) readKeys(fd int, quit func()) (restore func()) {
 			case key[0] == 'q':
 				quit()
 			}
-			select {
-			case s.keys <- key[n-1]: // the last byte tells the arrows apart
-			default:
-			}
+			await.Offer(s.keys, key[n-1]) // the last byte tells the arrows apart
 		}
 	})
 	return func() {
