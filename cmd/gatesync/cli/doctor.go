@@ -17,9 +17,6 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// errProblems means that the doctor has found problems and printed them.
-var errProblems = errors.New("problems found")
-
 func (a *app) doctorCmd() *cobra.Command {
 	var on nodeChoice
 	cmd := &cobra.Command{
@@ -97,7 +94,7 @@ func (a *app) showCheckup(report checkup.Report) error {
 	a.showChecks(report.Checks)
 	err := a.printFacts(report)
 	if err == nil && report.Problems > 0 {
-		err = silent(errProblems)
+		err = silent(errors.New("problems found"))
 	}
 	return err
 }

@@ -59,15 +59,12 @@ func isSilent(err error) bool { return errors.As(err, new(silentError)) }
 
 // exitCode returns the exit code for the error of a command.
 func exitCode(err error) int {
-	var asRsync *transfer.Error
-	var passed passedExit
+	var passed *transfer.Error // it has the code of rsync, or of the command that lock has run
 	switch {
 	case err == nil:
 		return exitDone
 	case errors.As(err, &passed):
-		return passed.code
-	case errors.As(err, &asRsync):
-		return asRsync.Code
+		return passed.Code
 	case errors.As(err, new(*usageError)):
 		return exitUsage
 	case errors.Is(err, errDifferences):

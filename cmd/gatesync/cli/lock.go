@@ -8,17 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/internal/command/client"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 var lockName = regexp.MustCompile(`^[\w./:@+-]{1,64}$`)
-
-// passedExit is an error whose exit code is that of another program.
-type passedExit struct {
-	error
-	code int
-}
 
 func (a *app) lockCmd() *cobra.Command {
 	o := client.LockOptions{Timeout: 15 * time.Minute}
@@ -64,7 +59,7 @@ for some seconds beside the next holder.`,
 		skipped := errors.Is(err, client.ErrLockTaken)
 		switch failed, ok := errors.AsType[*client.CommandError](err); {
 		case ok:
-			return passedExit{err, max(failed.ExitCode, exitFailed)}
+			return &transfer.Error{Code: max(failed.ExitCode, exitFailed), Message: err.Error()}
 		case err != nil && !skipped:
 			return err
 		}

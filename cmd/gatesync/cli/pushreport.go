@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -40,9 +39,6 @@ type jsonPushPath struct {
 	Why  string `json:"why,omitempty"`
 	Size int64  `json:"size"`
 }
-
-// errNotAll means that some paths could not be pushed. The report names them.
-var errNotAll = errors.New("not everything could be pushed")
 
 func newJSONPushes(pushes []*targetPush) []jsonPush {
 	out := []jsonPush{}

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -87,7 +88,7 @@ func pushOutcome(pushes []*targetPush) error {
 	case differences > 0:
 		return silent(errDifferences)
 	case failed > 0:
-		return silent(errNotAll)
+		return silent(errors.New("not everything could be pushed")) // the report names the paths
 	case held > 0:
 		return silent(client.ErrHeld)
 	}
