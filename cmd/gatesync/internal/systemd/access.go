@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // accessInterval is how often WatchAccess examines the directories.
@@ -26,7 +26,7 @@ func WatchAccess(ctx context.Context, dirs []string) error {
 		defer context.AfterFunc(ctx, gates[i].Hurry)()
 	}
 	armed := make([]bool, len(dirs)) // the directory was missing or writable
-	return periodic.UntilError(ctx, accessInterval, func() error {
+	for {
 		for i, dir := range dirs {
 			readOnly, err := vfs.Pass(gates[i], "statfs", func() (bool, error) {
 				var st unix.Statfs_t
@@ -39,6 +39,8 @@ func WatchAccess(ctx context.Context, dirs []string) error {
 			}
 			armed[i] = armed[i] || err == nil && !readOnly || errors.Is(err, fs.ErrNotExist)
 		}
-		return nil
-	})
+		if wait.For(ctx, accessInterval) != nil {
+			return nil
+		}
+	}
 }
