@@ -2,10 +2,10 @@ package push
 
 import (
 	"context"
+	"errors"
 	"io"
 	"regexp"
 
-	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/fallback/target"
 )
 
@@ -20,12 +20,11 @@ func NeedsShell(command string) bool { return shellSyntax.MatchString(command) }
 func (o Options) RunCopy(ctx context.Context, use func(stream io.ReadWriteCloser, brought string) error) error {
 	so := target.SSHOptions{Command: o.SSH, Binary: o.RemoteBinary, Shell: NeedsShell(o.RemoteBinary), Args: []string{"--copy"}}
 	if so.Shell && o.BringProgram {
-		return transfer.Errorf(transfer.ExitSyntax,
-			"with --bring-program, --rsync-path cannot be a shell command; use --mkpath, or env NAME=VALUE")
+		return &UsageError{errors.New("with --bring-program, --rsync-path cannot be a shell command; use --mkpath, or env NAME=VALUE")}
 	}
 	dial, err := o.start(so)
 	if err != nil {
-		return transfer.WithCode(transfer.ExitSyntax, err)
+		return &UsageError{err}
 	}
 	conn, err := dial(ctx)
 	if err != nil {

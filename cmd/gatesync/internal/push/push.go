@@ -7,7 +7,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -44,6 +43,13 @@ type Options struct {
 	Configure func(cfg *target.ReceiverConfig, tree string) error
 }
 
+// UsageError means that the options are wrong, and that nothing was tried.
+type UsageError struct{ Err error }
+
+func (e *UsageError) Error() string { return e.Err.Error() }
+
+func (e *UsageError) Unwrap() error { return e.Err }
+
 // Check returns the error for which Run would refuse the options, without trying anything.
 func (o Options) Check() error {
 	_, err := o.route()
@@ -54,7 +60,7 @@ func (o Options) Check() error {
 func Run(ctx context.Context, o Options) ([]target.Summary, error) {
 	dial, err := o.route()
 	if err != nil {
-		return nil, transfer.WithCode(transfer.ExitSyntax, err)
+		return nil, &UsageError{err}
 	}
 	src := o.Source
 	if o.From != "" {

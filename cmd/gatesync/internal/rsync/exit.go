@@ -6,6 +6,7 @@ import (
 	"io"
 	"os/exec"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/fallback/target"
 )
@@ -17,6 +18,8 @@ func codeOf(err error) int {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return transfer.ExitInterrupted
+	case errors.As(err, new(*push.UsageError)):
+		return transfer.ExitSyntax
 	case errors.Is(err, target.ErrSilent):
 		return transfer.ExitTimeout
 	case errors.As(err, &refusal):
