@@ -62,20 +62,13 @@ is new and the seeds lead only to another cluster.`,
 		if len(seeds) > 0 {
 			flags["seeds"] = strings.Join(seeds, ",")
 		}
-		if err := a.refuseClone(cmd.Context(), flags); err != nil {
-			return err
-		}
 		return a.serve(cmd, flags, nil)
 	}
 	return cmd
 }
 
 // refuseClone checks the seeds, and the variables with which `up` would get its list and its secret.
-func (a *app) refuseClone(ctx context.Context, flags map[string]string) error {
-	cfg, err := a.load(flags)
-	if err != nil {
-		return nil // the start of the daemon reports bad settings
-	}
+func (a *app) refuseClone(ctx context.Context, cfg config.Config) error {
 	o := up.Options{Config: cfg}
 	if f := new(upFlags); f.complete(a, nil) == nil { // the daemon needs neither, so a bad value is only no evidence
 		o.Members = f.members
@@ -92,6 +85,9 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func
 	cfg, err := a.load(flags)
 	if wrong, ok := errors.AsType[*config.ValueError](err); ok && wrong.Place.Flag != "" {
 		return usage(cmd, err)
+	}
+	if err == nil && credential == nil { // up has checked that with its flags
+		err = a.refuseClone(cmd.Context(), cfg)
 	}
 	if err != nil {
 		return err

@@ -26,12 +26,7 @@ const serviceStartTimeout = 30 * time.Second
 
 // startService hands the node to the systemd service and starts that, or starts it again
 // with the present settings. It leaves a service alone that runs with them. The caller is root.
-func (a *app) startService(cmd *cobra.Command, f *upFlags) error {
-	ctx := cmd.Context()
-	cfg, err := a.load(nil)
-	if err != nil {
-		return err
-	}
+func (a *app) startService(ctx context.Context, f *upFlags, cfg config.Config) error {
 	layout, policy, err := a.serviceLayout(ctx, cfg, nil)
 	if err != nil {
 		return err

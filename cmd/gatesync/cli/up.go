@@ -184,10 +184,14 @@ func (a *app) setUp(cmd *cobra.Command, f *upFlags) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	a.proposeWorkerRole()
+	cfg, err := a.load(nil)
+	if err != nil {
+		return false, err
+	}
+	a.proposeWorkerRole(cfg)
 	a.warnOfStandby()
 	if f.service {
-		return true, a.startService(cmd, f)
+		return true, a.startService(ctx, f, cfg)
 	}
 	if !f.changed && !a.json || !a.daemonAnswers(ctx) {
 		return false, nil

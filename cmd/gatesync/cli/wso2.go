@@ -3,17 +3,14 @@ package cli
 import (
 	"fmt"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/command/checkup"
 	"github.com/gatesync/gatesync/node/datadir"
 )
 
 // proposeWorkerRole prints the setting that a node needs beside a WSO2 worker.
-func (a *app) proposeWorkerRole() {
-	cfg, err := a.load(nil)
-	if err != nil {
-		return // the start of the daemon reports it
-	}
+func (a *app) proposeWorkerRole(cfg config.Config) {
 	facts := checkup.WSO2Facts(datadir.WithClusterRules(cfg))
 	if facts == nil || facts.WorkerPID == 0 {
 		return
