@@ -139,22 +139,20 @@ func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 		if err != nil {
 			return err
 		}
-		if a.json {
-			return a.printJSON(listOf(all, newJSONConflict))
-		}
+		facts := listOf(all, newJSONConflict)
 		if len(all) == 0 {
-			if fmt.Fprintln(a.Stdout, "no saved copies"); a.isHere(on) && on.trees == nil {
+			if fmt.Fprintln(a.textOut(), "no saved copies"); a.isHere(on) && on.trees == nil {
 				a.pointToOthers(ctx, c, func(m status.MemberStatus) bool { return m.Conflicts > 0 }, "gatesync conflicts --all")
 			}
-			return nil
+			return a.printFacts(facts)
 		}
-		tableOf(a.Stdout, all, []string{"ID", "TREE", "TIME", "REASON", "SIZE", "PATH"}, func(x *pb.Conflict) []string {
+		tableOf(a.textOut(), all, []string{"ID", "TREE", "TIME", "REASON", "SIZE", "PATH"}, func(x *pb.Conflict) []string {
 			return []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), copyReason(x),
 				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))}
 		})
-		fmt.Fprintln(a.Stderr, a.advise(
+		fmt.Fprintln(a.textErr(), a.advise(
 			"\n`gatesync conflicts show ID` prints the content; `restore ID` uses it on all nodes; `drop ID` deletes it"))
-		return nil
+		return a.printFacts(facts)
 	})
 }
 

@@ -20,24 +20,21 @@ func (a *app) listKept(on nodeChoice) error {
 		return err
 	}
 	list = slices.DeleteFunc(list, func(k target.KeptItem) bool { return on.leavesOut(k.Tree) })
-	if a.json {
-		return a.printJSON(listOf(list, func(k target.KeptItem) jsonConflict {
-			return jsonConflict{
-				ID: k.ID, Tree: k.Tree, jsonPath: newJSONPath([]byte(k.Path)), Time: time.Unix(0, k.Time).UTC(),
-				Winner: uint64(k.Winner), Size: k.Lost.Size, Why: k.Why,
-			}
-		}))
-	}
+	facts := listOf(list, func(k target.KeptItem) jsonConflict {
+		return jsonConflict{
+			ID: k.ID, Tree: k.Tree, jsonPath: newJSONPath([]byte(k.Path)), Time: time.Unix(0, k.Time).UTC(),
+			Winner: uint64(k.Winner), Size: k.Lost.Size, Why: k.Why,
+		}
+	})
 	if len(list) == 0 {
-		fmt.Fprintln(a.Stdout, "no saved copies")
-		return nil
+		return a.printResult(facts, "no saved copies\n")
 	}
-	tableOf(a.Stdout, list, []string{"ID", "TREE", "TIME", "SIZE", "PATH", "WHY"}, func(k target.KeptItem) []string {
+	tableOf(a.textOut(), list, []string{"ID", "TREE", "TIME", "SIZE", "PATH", "WHY"}, func(k target.KeptItem) []string {
 		return []string{k.ID, k.Tree, stamp(k.Time), text.Size(k.Lost.Size), text.Path(string(k.Path)), k.Why}
 	})
-	fmt.Fprintln(a.Stderr, a.advise("\n`gatesync conflicts show ID` prints the content; `drop ID` deletes it; "+
+	fmt.Fprintln(a.textErr(), a.advise("\n`gatesync conflicts show ID` prints the content; `drop ID` deletes it; "+
 		"`restore ID` puts back a file of `gatesync rsync`, and without the last part of the ID its whole run"))
-	return nil
+	return a.printFacts(facts)
 }
 
 // resolveKept restores or deletes saved copies on a target. Without ids it takes all.

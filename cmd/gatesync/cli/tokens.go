@@ -24,20 +24,18 @@ be printed again.`,
 		if err != nil {
 			return err
 		}
-		if a.json {
-			return a.printJSON(listOf(res.GetTokens(), func(t *pb.OpenToken) tokenJSON {
-				return tokenJSON{ID: t.GetId(), Expires: time.Unix(0, t.GetExpiresNs()).UTC(), Uses: t.GetUses(), UsedBy: list(t.GetUsedBy())}
-			}))
-		}
+		facts := listOf(res.GetTokens(), func(t *pb.OpenToken) tokenJSON {
+			return tokenJSON{ID: t.GetId(), Expires: time.Unix(0, t.GetExpiresNs()).UTC(), Uses: t.GetUses(), UsedBy: list(t.GetUsedBy())}
+		})
 		if len(res.GetTokens()) == 0 {
-			fmt.Fprintln(a.Stderr, "there are no valid join tokens")
-			return nil
+			fmt.Fprintln(a.textErr(), "there are no valid join tokens")
+			return a.printFacts(facts)
 		}
-		tableOf(a.Stdout, res.GetTokens(), []string{"TOKEN", "EXPIRES", "USES LEFT", "USED BY"}, func(t *pb.OpenToken) []string {
+		tableOf(a.textOut(), res.GetTokens(), []string{"TOKEN", "EXPIRES", "USES LEFT", "USED BY"}, func(t *pb.OpenToken) []string {
 			left := int(t.GetUses()) - len(t.GetUsedBy())
 			return []string{t.GetId(), stamp(t.GetExpiresNs()), fmt.Sprint(left), strings.Join(t.GetUsedBy(), ", ")}
 		})
-		return nil
+		return a.printFacts(facts)
 	})
 	return a.jsonFlag(cmd)
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
@@ -72,10 +73,7 @@ func (s session) send() error {
 }
 
 func (s session) sendList(offers []*offer, l listing) error {
-	entries := make([]*Entry, len(offers))
-	for i, o := range offers {
-		entries[i] = &o.Entry
-	}
+	entries := lists.Map(offers, func(o *offer) *Entry { return &o.Entry })
 	if s.local != nil {
 		s.local <- entries
 		entries = nil

@@ -15,6 +15,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/time/rate"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/pieces"
 )
@@ -131,9 +132,7 @@ func (s *stream) decode(in io.Reader, report Report) error {
 		case m.Event != nil:
 			report(*m.Event)
 		case !m.Alive:
-			select {
-			case s.inbox <- m:
-			case <-s.ctx.Done():
+			if !await.Send(s.ctx, s.inbox, m) {
 				return context.Cause(s.ctx)
 			}
 		}
