@@ -9,13 +9,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 )
 
-// pushReport prints the result of a push.
-type pushReport struct {
-	app     *app
-	quiet   bool // print only what needs attention
-	several bool // lines name their target
-}
-
 type jsonPush struct {
 	Target    string         `json:"target"`
 	Error     string         `json:"error,omitempty"` // of a target that failed, if there are several
@@ -57,21 +50,21 @@ func newJSONPushes(pushes []*targetPush) []jsonPush {
 	return out
 }
 
-// print prints the result of one target as text.
-func (r pushReport) print(p *targetPush) {
+// printPush prints the result of one target as text. quiet prints only what needs attention, and with several, lines name their target.
+func (a *app) printPush(p *targetPush, quiet, several bool) {
 	for _, s := range p.done {
-		if !r.quiet || s.Differences() > 0 {
-			r.tree(p, s)
+		if !quiet || s.Differences() > 0 {
+			a.printPushedTree(p, s, several)
 		}
 	}
-	if p.err != nil && r.several {
-		fmt.Fprintf(r.app.textErr(), "%s: failed: %s\n", text.Name(p.name), message(p.err))
+	if p.err != nil && several {
+		fmt.Fprintf(a.textErr(), "%s: failed: %s\n", text.Name(p.name), message(p.err))
 	}
 }
 
-func (r pushReport) tree(p *targetPush, s target.Summary) {
-	w, name := r.app.textOut(), s.Tree
-	if r.several {
+func (a *app) printPushedTree(p *targetPush, s target.Summary, several bool) {
+	w, name := a.textOut(), s.Tree
+	if several {
 		name = text.Name(p.name) + " " + name
 	}
 	for _, l := range s.Lines {
@@ -82,12 +75,12 @@ func (r pushReport) tree(p *targetPush, s target.Summary) {
 		return
 	}
 	fmt.Fprintf(w, "%s: %s\n", name, pushSummary(s, p.took))
-	r.adviseOnKept(p, s)
+	a.adviseOnKept(p, s)
 }
 
 // adviseOnKept prints the commands that show what a push has replaced.
-func (r pushReport) adviseOnKept(p *targetPush, s target.Summary) {
-	w, where, unnamed := r.app.textOut(), "", false
+func (a *app) adviseOnKept(p *targetPush, s target.Summary) {
+	w, where, unnamed := a.textOut(), "", false
 	if p.options.To.Listener != "" {
 		where = " on the target"
 	}

@@ -37,21 +37,21 @@ func (a *app) pushAll(cmd *cobra.Command, pushes []*targetPush, quiet bool) erro
 		}
 	}
 	defer deferGC()()
-	report := pushReport{app: a, quiet: quiet, several: len(pushes) > 1}
+	several := len(pushes) > 1
 	var running errgroup.Group
 	var printing sync.Mutex
 	running.SetLimit(maxParallelPushes)
 	for _, p := range pushes {
 		running.Go(func() error {
-			a.pushOne(cmd.Context(), p, !quiet && !report.several)
+			a.pushOne(cmd.Context(), p, !quiet && !several)
 			printing.Lock()
 			defer printing.Unlock()
-			report.print(p)
+			a.printPush(p, quiet, several)
 			return nil
 		})
 	}
 	_ = running.Wait() // each push has its own error
-	if err := pushes[0].err; !report.several && err != nil {
+	if err := pushes[0].err; !several && err != nil {
 		return err
 	}
 	return cmp.Or(a.printFacts(newJSONPushes(pushes)), pushOutcome(pushes))

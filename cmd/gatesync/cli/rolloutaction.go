@@ -18,67 +18,58 @@ import (
 )
 
 func (a *app) rolloutActionCmd(action, short, long string) *cobra.Command {
-	o := rolloutAction{app: a, action: action, timeout: 30 * time.Second}
+	req, timeout := &pb.SteerRolloutRequest{Action: action}, 30*time.Second
 	cmd := &cobra.Command{
 		Use: action, Short: short, Long: long,
 		Example: "  gatesync rollout " + action,
 	}
-	cmd.Flags().StringVar(&o.tree, "tree", "", "the tree (needed if several have a rollout)")
-	cmd.Flags().StringVarP(&o.message, "message", "m", "", "reason to show to other operators")
+	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree (needed if several have a rollout)")
+	cmd.Flags().StringVarP(&req.Why, "message", "m", "", "reason to show to other operators")
 	if action == "abort" {
-		durationVar(cmd.Flags(), &o.timeout, "timeout", "how long to wait until the change is taken back")
+		durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait until the change is taken back")
 	}
 	onlyLogs := action == "pause" || action == "resume" // these change no tree
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.editNode(cmd.Context(), onlyLogs, func(ctx context.Context, c pb.LocalClient) error { return o.run(ctx, a.client(c)) })
+		return a.editNode(cmd.Context(), onlyLogs, func(ctx context.Context, c pb.LocalClient) error {
+			return a.steerRollout(ctx, a.client(c), req, timeout)
+		})
 	}
 	return a.jsonFlag(cmd)
 }
 
-// rolloutAction is a pause, resume, finish or abort of a rollout.
-type rolloutAction struct {
-	app                   *app
-	action, tree, message string
-	timeout               time.Duration
-}
-
-func (o rolloutAction) run(ctx context.Context, daemon client.Client) error {
+// steerRollout pauses, resumes, finishes or aborts a rollout. It completes the tree and the reason of req.
+func (a *app) steerRollout(ctx context.Context, daemon client.Client, req *pb.SteerRolloutRequest, timeout time.Duration) error {
 	s, err := client.Status(ctx, daemon)
 	if err != nil {
 		return err
 	}
-	r, err := oneRollout(s.Rollouts, o.tree)
+	r, err := oneRollout(s.Rollouts, req.GetTree())
 	if err != nil {
 		return err
 	}
-	verb := map[string]string{"pause": "paused", "resume": "resumed", "finish": "finished", "abort": "aborted"}[o.action]
-	why := fmt.Sprintf("%s by %s", verb, cmp.Or(o.app.person(), "somebody"))
-	why += optional(": %s", o.message)
-	if _, err := daemon.SteerRollout(ctx, &pb.SteerRolloutRequest{Tree: r.Tree, Action: o.action, Why: why}); err != nil {
+	verb := map[string]string{"pause": "paused", "resume": "resumed", "finish": "finished", "abort": "aborted"}[req.GetAction()]
+	req.Tree, req.Why = r.Tree, verb+" by "+cmp.Or(a.person(), "somebody")+optional(": %s", req.GetWhy())
+	if _, err := daemon.SteerRollout(ctx, req); err != nil {
 		return err
 	}
-	if o.action != "abort" {
+	facts := map[string]any{"tree": r.Tree, "from": r.From, "to": r.To, "action": req.GetAction(), "revision": 0}
+	if req.GetAction() != "abort" {
 		formats := map[string]string{
 			"pause": "the rollout of %s is paused", "resume": "the rollout of %s has resumed", "finish": "all nodes get %s now",
 		}
-		return o.print(r, 0, formats[o.action])
+		return a.printResult(facts, formats[req.GetAction()]+"\n", revisionsOf(r))
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	back, err := daemon.AwaitRolloutEnd(ctx, r.Tree, manifest.Revision(r.From), o.timeout)
+	back, err := daemon.AwaitRolloutEnd(ctx, r.Tree, manifest.Revision(r.From), timeout)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s will be taken back, but that is not complete yet: %w", revisionsOf(r), err)
 	case back == nil:
 		return fmt.Errorf("nothing to take back: the files are the same as before %s, or all nodes already had them", revisionsOf(r))
 	}
-	return o.print(r, uint64(back.Revision), "%s taken back on all nodes")
-}
-
-// print reports what was done. revision is the one that took the change back.
-func (o rolloutAction) print(r status.RolloutStatus, revision uint64, format string) error {
-	return o.app.printResult(map[string]any{"tree": r.Tree, "from": r.From, "to": r.To, "action": o.action, "revision": revision},
-		format+"\n", revisionsOf(r))
+	facts["revision"] = uint64(back.Revision)
+	return a.printResult(facts, "%s taken back on all nodes\n", revisionsOf(r))
 }
 
 // oneRollout returns the rollout that a command means.

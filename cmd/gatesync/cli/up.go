@@ -277,27 +277,28 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 		err = config.Set(a.dataDir, "name", res.Name)
 	}
 	if err == nil {
-		err = a.finishNode(&f.nodeFlags, res.Made)
+		err = a.finishNode(&f.nodeFlags, res)
 	}
 	switch {
 	case errors.Is(err, up.ErrNoToken), errors.Is(err, up.ErrNoMember):
 		return usage(cmd, err)
 	case err != nil:
 		return err
-	case res.Founded:
-		a.printCreated(res.Made)
+	case !f.joined:
+		a.printCreated(res)
 		fmt.Fprintf(a.textOut(), "for the next node: gatesync token%s\n", a.dataDirFlag())
 	default:
-		f.joined = true
-		a.printJoined(res.Made)
+		a.printJoined(res)
 	}
 	fmt.Fprintln(a.textOut())
 	return nil
 }
 
-func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err error) {
+func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res offline.Made, err error) {
 	o := up.Options{Members: f.members, TokenFile: f.tokenFile, Progress: a.Stderr}
+	f.joined = true
 	o.Found = func(ctx context.Context, cfg config.Config) (offline.Made, error) {
+		f.joined = false
 		switch {
 		case f.witness || f.observer || f.adopt && len(f.members) == 0:
 			return offline.Made{}, usage(cmd, errors.New("--witness, --observer and --adopt are for a node that joins: "+

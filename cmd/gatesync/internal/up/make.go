@@ -48,12 +48,6 @@ type Options struct {
 	Progress io.Writer // is told what the node waits for
 }
 
-// Result describes the node that Make has created.
-type Result struct {
-	offline.Made
-	Founded bool // otherwise it has joined
-}
-
 // maker is one call of Make.
 type maker struct {
 	Options
@@ -65,32 +59,32 @@ type maker struct {
 
 // Make creates the node of an empty data directory. It joins the cluster of the listed nodes, or
 // founds it if they have none. It waits for as long as the obstacle can end without a person.
-func Make(ctx context.Context, o Options) (Result, error) {
+func Make(ctx context.Context, o Options) (offline.Made, error) {
 	if len(o.Members) == 0 {
 		return foundAlone(ctx, o)
 	}
 	m := maker{Options: o, list: listOfAddresses(o.Members)}
 	if o.Join.Token != "" {
 		if _, err := transport.ParseToken(o.Join.Token); err != nil {
-			return Result{}, err
+			return offline.Made{}, err
 		}
 	}
 	_, clusters, err := datadir.CheckRoots(o.Config)
 	if err != nil {
-		return Result{}, err
+		return offline.Made{}, err
 	}
 	m.marked = cmp.Or(clusters...)
 	dir := datadir.Dir(o.Config.DataDir)
 	key, err := o.Join.Secret.StandbyKey()
 	if err != nil {
-		return Result{}, err
+		return offline.Made{}, err
 	}
 	if m.founder, err = newFounder(dir, key, rand.Text()); err != nil {
-		return Result{}, err
+		return offline.Made{}, err
 	}
 	stop, err := m.founder.serve(ctx, o.Config)
 	if err != nil {
-		return Result{}, err
+		return offline.Made{}, err
 	}
 	m.fullName = machineName(ctx)
 	res, err := m.run(ctx)
@@ -102,21 +96,20 @@ func Make(ctx context.Context, o Options) (Result, error) {
 }
 
 // foundAlone founds a cluster without a list, unless a token shows that one exists.
-func foundAlone(ctx context.Context, o Options) (Result, error) {
+func foundAlone(ctx context.Context, o Options) (offline.Made, error) {
 	switch token, err := o.Token(); {
 	case err != nil:
-		return Result{}, err
+		return offline.Made{}, err
 	case token != "" && o.TokenFile != "":
-		return Result{}, fmt.Errorf("%w. For a new cluster, remove %s first", ErrNoMember, o.TokenFile)
+		return offline.Made{}, fmt.Errorf("%w. For a new cluster, remove %s first", ErrNoMember, o.TokenFile)
 	case token != "":
-		return Result{}, ErrNoMember
+		return offline.Made{}, ErrNoMember
 	}
-	made, err := o.Found(ctx, o.Config)
-	return Result{Made: made, Founded: true}, err
+	return o.Found(ctx, o.Config)
 }
 
 // run repeats attempts until one has made the node.
-func (m *maker) run(ctx context.Context) (Result, error) {
+func (m *maker) run(ctx context.Context) (offline.Made, error) {
 	retry := backoff.Backoff{First: minAttemptInterval, Max: maxAttemptInterval}
 	for {
 		res, waitsFor, err := m.attempt(ctx)
@@ -137,7 +130,7 @@ func (m *maker) run(ctx context.Context) (Result, error) {
 }
 
 // attempt asks the listed nodes once, and joins or founds if it can. Otherwise it says what the node waits for.
-func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err error) {
+func (m *maker) attempt(ctx context.Context) (res offline.Made, waitsFor string, err error) {
 	token, err := m.Token()
 	if err != nil {
 		return res, "", err
@@ -168,7 +161,7 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 		if retry || err != nil && m.tokenRenewed(ctx, token) {
 			return res, "a member to admit this node: " + err.Error(), nil
 		}
-		return Result{Made: made}, "", err
+		return made, "", err
 	case !canJoin && (len(members) > 0 || !candidate):
 		if m.TokenFile != "" {
 			return res, "a join token in " + m.TokenFile + "; the first node writes it, or `gatesync token` on a member prints one", nil
@@ -185,7 +178,7 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 		return res, waitsFor + absentees(seats), err
 	}
 	made, err := m.Found(ctx, m.settings(seats))
-	return Result{Made: made, Founded: true}, "", err
+	return made, "", err
 }
 
 // survey asks all listed nodes and gives their answers to the rule. candidate is set if this node may found the cluster.
