@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/internal/oldernode"
 )
 
@@ -29,17 +29,12 @@ type Environment struct {
 }
 
 // read returns the content of a file that an option names. "-" is the standard input.
-func (env Environment) read(name string) ([]byte, error) {
-	from := env.Stdin
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return nil, transfer.WithCode(transfer.ExitFileIO, err)
-		}
-		defer f.Close()
-		from = f
+func (env Environment) read(name string) (content []byte, err error) {
+	if name == "-" {
+		content, err = smallfile.ReadAll(env.Stdin, "the list", transfer.MaxList)
+	} else {
+		content, err = smallfile.Read(name, transfer.MaxList)
 	}
-	content, err := transfer.ReadList(from)
 	if err != nil {
 		return nil, transfer.WithCode(transfer.ExitFileIO, err)
 	}

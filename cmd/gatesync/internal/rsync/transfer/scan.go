@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/filter"
 	"github.com/gatesync/gatesync/internal/base/realpath"
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -208,16 +208,7 @@ func (s session) readRules(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer release(f)
-	return ReadList(f)
-}
-
-// ReadList reads a file of names or rules.
-func ReadList(r io.Reader) ([]byte, error) {
-	content, err := io.ReadAll(io.LimitReader(r, MaxList+1))
-	if len(content) > MaxList {
-		return nil, fmt.Errorf("the list is larger than %d MB; split it", MaxList>>20)
-	}
-	return content, err
+	return smallfile.ReadAll(f, "the list", MaxList)
 }
 
 func (c *scanner) excludes(in *folder, e Entry) bool {
