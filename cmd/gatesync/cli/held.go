@@ -77,13 +77,21 @@ edits up to the last resync.`,
 	return a.jsonFlag(cmd)
 }
 
+type jsonHeld struct {
+	Tree string `json:"tree"`
+	jsonPath
+	Guard  string    `json:"guard"`
+	Why    string    `json:"why"`
+	Change string    `json:"change,omitempty"`
+	Time   time.Time `json:"time"`
+}
+
 func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
-	if a.json {
-		return a.printHeldJSON(items)
-	}
+	facts := listOf(items, func(x *pb.HeldItem) jsonHeld {
+		return jsonHeld{x.GetTree(), newJSONPath(x.GetPath()), x.GetGuard(), x.GetWhy(), x.GetChange(), time.Unix(0, x.GetTimeNs()).UTC()}
+	})
 	if len(items) == 0 {
-		fmt.Fprintln(a.Stdout, "nothing is held")
-		return nil
+		return a.printResult(facts, "nothing is held\n")
 	}
 	depth := maxDepth
 	groups := heldByPath(items, depth)
@@ -97,39 +105,26 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 		why := a.fromOtherNode(x.GetWhy())
 		rows = append(rows, []string{x.GetTree(), x.GetGuard(), cmp.Or(x.GetChange(), "-"), stamp(x.GetTimeNs()), g.path(), why})
 	}
-	table(a.Stdout, rows)
+	table(a.textOut(), rows)
 	if len(groups) < len(items) {
-		fmt.Fprintf(a.Stderr, "\n%s in all; --all lists each one\n", text.Plural(len(items), "path"))
+		fmt.Fprintf(a.textErr(), "\n%s in all; --all lists each one\n", text.Plural(len(items), "path"))
 	}
 	if advice := importAdvice(items); advice != "" {
-		fmt.Fprint(a.Stderr, a.advise(advice))
+		fmt.Fprint(a.textErr(), a.advise(advice))
 	} else if others {
 		where := "here"
 		if a.otherNode != "" {
 			where = "on " + text.Name(a.otherNode)
 		}
-		fmt.Fprint(a.Stderr, a.advise(
+		fmt.Fprint(a.textErr(), a.advise(
 			"\n`gatesync restore [PATH…]` restores the cluster's files "+where+", and saves the local ones as copies.\n"+
 				"`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n"))
 	}
 	if unfit {
-		fmt.Fprintln(a.Stderr, "\nunfit paths cannot be replicated: change or remove them, or add them to the tree's `ignore` in gatesync.yaml")
+		fmt.Fprintln(a.textErr(),
+			"\nunfit paths cannot be replicated: change or remove them, or add them to the tree's `ignore` in gatesync.yaml")
 	}
-	return nil
-}
-
-func (a *app) printHeldJSON(items []*pb.HeldItem) error {
-	type row struct {
-		Tree string `json:"tree"`
-		jsonPath
-		Guard  string    `json:"guard"`
-		Why    string    `json:"why"`
-		Change string    `json:"change,omitempty"`
-		Time   time.Time `json:"time"`
-	}
-	return a.printJSON(listOf(items, func(x *pb.HeldItem) row {
-		return row{x.GetTree(), newJSONPath(x.GetPath()), x.GetGuard(), x.GetWhy(), x.GetChange(), time.Unix(0, x.GetTimeNs()).UTC()}
-	}))
+	return a.printFacts(facts)
 }
 
 // maxDepth is more than the number of elements of any path in a tree.

@@ -10,7 +10,6 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -18,12 +17,10 @@ import (
 // configInForce returns the settings of the daemon. If no daemon answers, the settings file and the
 // variables of this command count.
 func (a *app) configInForce(ctx context.Context) (config.Config, error) {
-	conn, err := local.Dial(ctx, a.dataDir)
-	if err != nil {
+	if !a.daemonAnswers(ctx) {
 		return a.load(nil)
 	}
-	defer conn.Close()
-	return a.daemonConfig(ctx, pb.NewLocalClient(conn))
+	return a.daemonConfig(ctx, a.ask())
 }
 
 // daemonConfig returns the settings with which a daemon runs, without the cluster's rules.

@@ -29,6 +29,8 @@ Use the arrow keys to scroll and q to quit. Without a terminal, top prints once.
 			}
 			gatherer := &overview.Gatherer{}
 			source := func(ctx context.Context) (o *overview.Overview, err error) {
+				ctx, cancel := context.WithTimeout(ctx, top.AnswerTimeout)
+				defer cancel()
 				err = a.withLocal(ctx, func(c pb.LocalClient) error {
 					gatherer.Source = client.OverviewSource{LocalClient: c}
 					o, err = gatherer.Gather(ctx)

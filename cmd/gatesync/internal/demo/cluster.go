@@ -165,26 +165,17 @@ func (d *demo) status(ctx context.Context, n *node) (status.Status, error) {
 	return s, json.Unmarshal([]byte(out), &s)
 }
 
-// checkVoters returns an error unless there are a leader and this number of living voters.
-func (d *demo) checkVoters(ctx context.Context, want int) error {
-	s, err := d.status(ctx, d.nodes[0])
-	if err != nil {
-		return err
-	}
-	if alive := s.VotersAlive; alive != want || s.Leader == "" {
-		return fmt.Errorf("%d of %d voters are online", alive, want)
-	}
-	return nil
-}
-
-// awaitReports waits until the first node knows that the others have all revisions with their
-// content. The nodes exchange that once a second.
-func (d *demo) awaitReports(ctx context.Context) error {
-	return d.poll(ctx, 100*time.Millisecond, func() error {
+// awaitMembers waits until the first node knows that all nodes vote. With current, they must also have all revisions
+// with their content. The nodes exchange that once a second.
+func (d *demo) awaitMembers(ctx context.Context, current bool) error {
+	return d.poll(ctx, 25*time.Millisecond, func() error {
 		s, err := d.status(ctx, d.nodes[0])
+		if err == nil && (s.VotersAlive != len(d.nodes) || s.Leader == "") {
+			return fmt.Errorf("%d of %d voters are online", s.VotersAlive, len(d.nodes))
+		}
 		for _, m := range s.Members {
-			if err == nil && (m.Applied < s.Revision || m.Missing > 0) {
-				err = fmt.Errorf("%s reports revision %d and lacks %s", m.Name, m.Applied, text.Plural(m.Missing, "blob"))
+			if current && (m.Applied < s.Revision || m.Missing > 0) {
+				return fmt.Errorf("%s reports revision %d and lacks %s", m.Name, m.Applied, text.Plural(m.Missing, "blob"))
 			}
 		}
 		return err

@@ -87,7 +87,7 @@ func (d *demo) makeCluster(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := d.poll(ctx, 25*time.Millisecond, func() error { return d.checkVoters(ctx, len(d.nodes)) }); err != nil {
+	if err := d.awaitMembers(ctx, false); err != nil {
 		return err
 	}
 	d.step("gw1 creates a cluster, gw2 and gw3 join it, and all three vote", time.Since(start))
@@ -189,7 +189,7 @@ func (d *demo) compare(ctx context.Context) error {
 		return err
 	}
 	d.step(fmt.Sprintf("all three trees are equal: %s, digest %s", text.Plural(files, "file"), digest.Short()), 0)
-	if err := d.awaitReports(ctx); err != nil {
+	if err := d.awaitMembers(ctx, true); err != nil {
 		return err
 	}
 	out, err := d.gatesync(ctx, "status", "--data-dir", d.nodes[0].data)

@@ -14,22 +14,16 @@ import (
 
 const (
 	refreshInterval = time.Second
-	answerTimeout   = 8 * time.Second
-	defaultWidth    = 100 // columns, if the output has no width
+	AnswerTimeout   = 8 * time.Second // for each call of a Source
+	defaultWidth    = 100             // columns, if the output has no width
 )
 
 // Source asks the daemon for the current overview.
 type Source func(context.Context) (*overview.Overview, error)
 
-func (s Source) read(ctx context.Context) (*overview.Overview, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	return s(ctx)
-}
-
 // Print writes one overview as plain text, for pipes and files.
 func Print(ctx context.Context, source Source, w io.Writer) error {
-	o, err := source.read(ctx)
+	o, err := source(ctx)
 	if err != nil {
 		return err
 	}
@@ -53,7 +47,7 @@ func Watch(ctx context.Context, source Source, keyboard io.Reader, terminal *os.
 	defer func() { _, _ = terminal.WriteString(leaveScreen) }()
 	tick := time.Tick(refreshInterval)
 	for {
-		o, err := source.read(ctx)
+		o, err := source(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
