@@ -59,7 +59,9 @@ func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, er
 }
 
 // recoverInDaemon has the daemon recover its node, and waits until it has opened that again.
-func (a *app) recoverInDaemon(ctx context.Context, f offline.RecoveryFacts, before *pb.RecoverResponse) (done offline.Recovered, err error) {
+func (a *app) recoverInDaemon(
+	ctx context.Context, f offline.RecoveryFacts, before *pb.RecoverResponse,
+) (done offline.Recovered, err error) {
 	ctx, cancel := context.WithTimeout(ctx, daemonRecoveryTimeout)
 	defer cancel()
 	daemon := pb.NewRecoveryClient(daemonCalls{a})

@@ -141,7 +141,7 @@ func (a *app) refuseChange(ctx context.Context, c up.Change, running config.Conf
 	number, _ := strconv.Atoi(port)
 	switch err := a.tryListen(c.To); {
 	case service && !strings.HasSuffix(own, ":"+port) && number > 0 && number < 1024 && !systemd.MayUseLowPorts(ctx):
-		return fmt.Errorf("--%s: the service may only use ports from 1024, because its unit lacks CAP_NET_BIND_SERVICE; nothing was changed", c.Key)
+		return fmt.Errorf("--%s: the service may only use ports from 1024 without CAP_NET_BIND_SERVICE; nothing was changed", c.Key)
 	case err != nil && (!errors.Is(err, syscall.EADDRINUSE) || !strings.HasSuffix(own, ":"+port)):
 		return fmt.Errorf("%w; nothing was changed", config.ListenError("--"+c.Key, c.To, err))
 	}
