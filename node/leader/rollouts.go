@@ -76,7 +76,7 @@ func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
 		case since.IsZero():
 		case r.State == manifest.RolloutReturning:
 			c.takeBack(ctx, v, RolloutStep{Action: machine.RolloutRevert, Why: r.Why})
-		case c.isSuperseded(v, gateways):
+		case c.isSuperseded(v, gateways) && !t.hasMoved(r): // two gateways would try the change
 			c.regroup(ctx, v)
 		default:
 			c.advance(ctx, v, t.next(r, gateways, c.Now()))
