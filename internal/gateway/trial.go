@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -21,6 +22,8 @@ const (
 	yieldTimeout = 30 * time.Second
 	// reportTimeout is how long the leader may act on this node's last heartbeat.
 	reportTimeout = 1500 * time.Millisecond
+	// nextEditTimeout is longer than a program must write a file until its edits no longer wait for quiet.
+	nextEditTimeout = 12 * time.Second
 	// busyCommits is how many commits of one trial show that a program writes a file all the time.
 	busyCommits = 3
 )
@@ -132,6 +135,13 @@ func (t *Tree) PassEnded(now time.Time) { t.passing, t.passEnd = false, now }
 
 // Passing reports whether TreePlan.Pass runs.
 func (t *Tree) Passing() bool { return t.passing }
+
+// AwaitsNextEdit reports whether the failure of a trial is not reported yet, because its take-back could overwrite an unfinished
+// edit. A single commit does not show the leader which of its files a program keeps writing.
+func (p *Planner) AwaitsNextEdit(now time.Time, t *Tree) bool {
+	return p.goesAlone(t) && t.Disk.Unfinished && t.Tracker.record.Failure.Lasts() && now.Sub(t.trialBegan) < nextEditTimeout &&
+		len(lists.Filter(t.commitsIn(t.Log.Rollout.Base, t.Log.Revision), p.isOwnEdit)) == 1
+}
 
 // BlamesOther reports whether the failure of a change on trial is not reported yet, because another tree is judged first.
 func (p *Planner) BlamesOther(now time.Time, t *Tree) bool {

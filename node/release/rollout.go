@@ -47,7 +47,7 @@ func (g *Gate) Health() (h Health) {
 	defer g.mu.Unlock()
 	p := g.planner()
 	if t := g.facts.Tracker; t != nil {
-		r, defers := t.Record(), p.BlamesOther(time.Now(), &g.facts)
+		r, defers := t.Record(), p.BlamesOther(time.Now(), &g.facts) || p.AwaitsNextEdit(time.Now(), &g.facts)
 		h.Failure, h.Filled, h.Broken, h.Busy = r.Failure, r.Filled, t.Broken(), g.due() > 0 || defers
 		h.Received, h.Confirmed = p.BlamesReceived(time.Now(), &g.facts)
 		h.Unasked = r.Abstains()
