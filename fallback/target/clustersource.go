@@ -23,7 +23,8 @@ func (k *targetPusher) source() (*clusterSource, error) {
 	for _, name := range k.trees() {
 		v, ok := k.u.cfg.Log.View(name)
 		if !ok {
-			return nil, refused(CodeTree, "the cluster has no tree %q; see `gatesync status`, and change the target with `gatesync targets add`", name)
+			return nil, refused(CodeTree,
+				"the cluster has no tree %q; choose another with `gatesync targets add`, or run `gatesync targets remove`", name)
 		}
 		c.views[name] = v.Manifest
 	}

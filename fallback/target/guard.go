@@ -2,6 +2,7 @@ package target
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
@@ -95,6 +97,17 @@ func (d *planner) netChange(leaving []*worktree.Surveyed) loss.Change {
 
 func pathSet(paths [][]byte) map[manifest.Path]bool {
 	return lists.SetOf(paths, func(p []byte) manifest.Path { return manifest.Path(p) })
+}
+
+// disownEndedTree makes the files of an ended tree count as those from before a first push, because no writer has deleted them.
+func (x *treeReceiver) disownEndedTree(ctx context.Context, m *pb.PushTree) error {
+	if m.GetSuccessor() == "" || m.GetSuccessor() == x.state.Successor || x.hello.GetDryRun() {
+		return nil
+	}
+	for i := range x.disk {
+		x.disk[i].Was = loop.Ancestor{}
+	}
+	return x.t.Agree(ctx, lists.Map(x.disk, func(v worktree.Surveyed) loop.Update { return loop.Update{Path: v.Path} }))
 }
 
 // adoptPresetLimit gives a tree that was never pushed to the limit that a cluster's new tree gets with its preset.

@@ -245,7 +245,7 @@ func (x *treePush) announce() error {
 func (x *treePush) exchange(earlier *pushedSums) error {
 	err := x.l.send(frameTree, &pb.PushTree{
 		Name: x.to.GetName(), RootDigest: x.root.Root, Entries: x.root.Entries, Bytes: uint64(x.root.Bytes),
-		Nonce: earlier.nonce, Known: earlier.roots(x.root.Root),
+		Nonce: earlier.nonce, Known: earlier.roots(x.root.Root), Successor: x.o.successors[x.tree],
 	})
 	if err := cmp.Or(x.compare(earlier), err); err != nil { // a refusal explains more than a broken pipe
 		return err

@@ -148,7 +148,7 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 		return err
 	}
 	if same {
-		if err := x.notePusher(stateFile); err != nil {
+		if err := x.notePusher(m, stateFile); err != nil {
 			return err
 		}
 		return x.finish(ctx)
@@ -174,6 +174,9 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 		x.keepModes()
 	}
 	x.adoptShared()
+	if err := x.disownEndedTree(ctx, m); err != nil {
+		return err
+	}
 	p := decide(planInput{
 		disk: x.disk, wants: x.wants, gone: x.gone, policy: Policy(hello.GetDelete()),
 		limit: x.deleteLimit(), recent: x.state.recent(time.Now()), rev: x.t.Revision(), committedDeletes: meant,
@@ -186,7 +189,7 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 	}
 	x.forget()
 	x.setRootMode() // before the files arrive, because it may keep other users out
-	if err := x.notePusher(stateFile); err != nil {
+	if err := x.notePusher(m, stateFile); err != nil {
 		return err
 	}
 	if err := x.fetch(ctx, &p); err != nil {
@@ -226,10 +229,11 @@ func (x *treeReceiver) noteHold(p plan, stateFile string) error {
 
 // notePusher saves the revision of a cluster before the first change, so that an older pusher
 // is recognised from now on.
-func (x *treeReceiver) notePusher(stateFile string) error {
+func (x *treeReceiver) notePusher(m *pb.PushTree, stateFile string) error {
 	if x.hello.GetCluster() == "" || x.hello.GetDryRun() {
 		return nil
 	}
+	x.state.Successor = cmp.Or(m.GetSuccessor(), x.state.Successor)
 	return writeJSON(stateFile, x.state)
 }
 

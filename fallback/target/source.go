@@ -71,6 +71,7 @@ type Options struct {
 	mergedTreeRules map[string]cluster.Rules // TreeRules before MergeRules
 	stopIfExposed   bool                     // see pushSparing
 	spare           map[string][]Line        // by tree: the paths that the target must leave alone
+	successors      map[string]string        // by tree: see pb.PushTree
 	// TreeRules has the ignore rules of the source's trees, and Rules has further ones for all of them. The
 	// target adds both to its own. An older target cannot: it does without TreeRules, and is refused if it lacks Rules.
 	TreeRules map[string]cluster.Rules

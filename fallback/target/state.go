@@ -20,6 +20,8 @@ type treeState struct {
 	Incarnation uint64     `json:"incarnation,omitempty"` // of that cluster
 	Revision    uint64     `json:"revision,omitempty"`    // of the newest push
 	Deletes     []deletion `json:"deletes,omitempty"`
+	// Successor is the last one that a push has named; see pb.PushTree.
+	Successor string `json:"successor,omitempty"`
 	// AddedInHold has the paths of the files that pushes have added while the guard held their deletions.
 	AddedInHold [][]byte `json:"added_in_hold,omitempty"`
 	// HeldDeletions has the paths of the files that the guard has kept in the last push.

@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -107,12 +108,16 @@ func (k *targetPusher) run() {
 	}
 }
 
-// trees returns the names of the pushed trees that the cluster has.
+// trees returns the names of the pushed trees that the cluster has. If it has none of them, it returns all for the error.
 func (k *targetPusher) trees() []string {
-	if len(k.target.Trees) > 0 {
-		return k.target.Trees
+	all := lists.Map(k.u.cfg.Log.Trees(), func(t machine.TreeInfo) string { return t.Name })
+	if len(k.target.Trees) == 0 {
+		return all
 	}
-	return lists.Map(k.u.cfg.Log.Trees(), func(t machine.TreeInfo) string { return t.Name })
+	if left := lists.Filter(k.target.Trees, func(name string) bool { return slices.Contains(all, name) }); len(left) > 0 {
+		return left
+	}
+	return k.target.Trees
 }
 
 // mayHaveChanges reports whether there may be something to push. Revisions of other
@@ -199,7 +204,10 @@ func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 	o := Options{
 		Version: k.u.cfg.Version, Cluster: k.u.cfg.Cluster, Incarnation: k.u.cfg.Log.Incarnation().Number(), Epoch: k.target.Epoch,
 		Revision: uint64(src.revision), Target: k.target.Name, Targets: k.u.names(), History: true, Trees: k.trees(), Delete: Policy(k.target.Delete), Limit: lowerLimit(k.target.Limit, k.u.cfg.Limit()),
-		Unmarked: k.u.cfg.Unmarked != nil && k.u.cfg.Unmarked(),
+		Unmarked: k.u.cfg.Unmarked != nil && k.u.cfg.Unmarked(), successors: map[string]string{},
+	}
+	for _, t := range k.u.cfg.Log.Trees() {
+		o.successors[t.Name] = strings.TrimPrefix(t.ID, logformat.FirstTreeID(t.ID))
 	}
 	if k.u.cfg.Rules != nil {
 		o.TreeRules = k.u.cfg.Rules()

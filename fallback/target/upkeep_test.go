@@ -33,6 +33,8 @@ type clusterModel struct {
 	targets  []cluster.Target
 	news     chan struct{}
 	opened   int // how often content was opened
+
+	successor string // ends the ids of all trees
 }
 
 func newClusterModel(trees ...string) *clusterModel {
@@ -86,7 +88,7 @@ func (m *clusterModel) Trees() (out []machine.TreeInfo) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for name := range m.trees {
-		out = append(out, machine.TreeInfo{Name: name})
+		out = append(out, machine.TreeInfo{Name: name, ID: "t-1" + m.successor})
 	}
 	return out
 }

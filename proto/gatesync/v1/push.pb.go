@@ -587,7 +587,9 @@ type PushTree struct {
 	Known      [][]byte               `protobuf:"bytes,6,rep,name=known,proto3" json:"known,omitempty"` // root digests of earlier trees whose sums the pusher has kept
 	// The source has changed, and is still being read. This message has only the name beside it,
 	// and comes between the first one and the one with the root digest.
-	Changed       bool `protobuf:"varint,7,opt,name=changed,proto3" json:"changed,omitempty"`
+	Changed bool `protobuf:"varint,7,opt,name=changed,proto3" json:"changed,omitempty"`
+	// With the root digest: identifies a cluster's tree that has the name of an ended one.
+	Successor     string `protobuf:"bytes,8,opt,name=successor,proto3" json:"successor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -669,6 +671,13 @@ func (x *PushTree) GetChanged() bool {
 		return x.Changed
 	}
 	return false
+}
+
+func (x *PushTree) GetSuccessor() string {
+	if x != nil {
+		return x.Successor
+	}
+	return ""
 }
 
 // PushHave says which entries the target has, with a sum of 8 bytes for each, in path order.
@@ -1609,7 +1618,7 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\tmode_mask\x18\x04 \x01(\rR\bmodeMask\";\n" +
 	"\vPushRefused\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage\"\xb5\x01\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\"\xd3\x01\n" +
 	"\bPushTree\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\vroot_digest\x18\x02 \x01(\fR\n" +
@@ -1618,7 +1627,8 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\aentries\x18\x04 \x01(\x04R\aentries\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x14\n" +
 	"\x05known\x18\x06 \x03(\fR\x05known\x12\x18\n" +
-	"\achanged\x18\a \x01(\bR\achanged\"Z\n" +
+	"\achanged\x18\a \x01(\bR\achanged\x12\x1c\n" +
+	"\tsuccessor\x18\b \x01(\tR\tsuccessor\"Z\n" +
 	"\bPushHave\x12\x12\n" +
 	"\x04sums\x18\x01 \x01(\fR\x04sums\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x12\n" +
