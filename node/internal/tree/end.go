@@ -37,7 +37,10 @@ func (g *Group) Announce(ctx context.Context) {
 	}
 	if said == nil || !slices.Equal(names, said.GetNames()) {
 		put := &pb.Command_PutMemberTrees{PutMemberTrees: &pb.MemberTrees{Node: self, Names: names}}
-		err := machine.Commit(ctx, n.Log, 5*time.Second, &pb.Command{Do: put})
+		const timeout = 5 * time.Second
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		err := cmp.Or(machine.Commit(ctx, n.Log, timeout, &pb.Command{Do: put}), n.Log.Barrier(ctx)) // the caller reads the result
 		n.Logger.Debug("announced the trees of this node", "trees", names, "err", err)
 	}
 }
