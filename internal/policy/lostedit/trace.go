@@ -1,6 +1,7 @@
 package lostedit
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/policy/fate"
@@ -62,19 +63,20 @@ func (c Command) AddTakenBack(edits map[manifest.Path]Edit, all []Change, tree s
 }
 
 // editedAfter reports whether a good edit has followed a take-back. A path that also changed during the failed trial
-// without being guilty does not count, because a program such as fail2ban may write it all the time.
+// without being guilty, or several times since, does not count, because a program such as fail2ban may write it all the time.
 func (c Command) editedAfter(all []Change, back manifest.Commit) bool {
-	busy := map[[2]string]bool{}
+	const busyCommits = 3
+	commits := map[[2]string]int{}
 	for _, ch := range all {
 		switch key, rev := [2]string{ch.Commit.Tree, string(ch.Path)}, ch.Commit.Revision; {
 		case ch.Commit.ID.Node != c.Node, rev < back.TakesBack, ch.Fate.State == fate.TakenBack:
 		case rev < back.Revision:
-			busy[key] = true
-		case !busy[key] && ch.Fate.State == fate.Stands:
-			return true
+			commits[key] = busyCommits
+		case ch.Fate.State == fate.Stands:
+			commits[key]++
 		}
 	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Values(commits)), func(n int) bool { return n < busyCommits })
 }
 
 // Worst returns the worst state of some changes, and the newest revision that has tried one of them again, or 0.
