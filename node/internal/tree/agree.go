@@ -27,8 +27,7 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 	said := false
 	for {
 		t, known := lists.Find(n.Log.Trees(), func(t machine.TreeInfo) bool { return t.Name == name })
-		// A tree that has forgotten its past must not follow a log that is still being read.
-		if known && (!mine.Returned || n.Members.LogRead()) {
+		if known {
 			if err := n.awaitFormat(ctx); err != nil {
 				return mine, err
 			}
@@ -46,14 +45,14 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 		// A node that has rejoined does not propose trees, because it knows only those of
 		// an earlier incarnation. It does begin an ended one again, because its settings ask for that.
 		err := errUnknownTree
-		if mine.Returned && n.Members.LogRead() && n.Log.Ended(name, mine.ID) {
+		if mine.Returned && n.Log.Ended(name, mine.ID) {
 			mine.ID, mine.Returned = cluster.NewTreeID(), false
 		}
 		if !mine.Returned {
 			err = n.putTree(ctx, mine)
 		}
 		if err != nil {
-			if mine.Returned && n.Members.LogRead() && !said {
+			if mine.Returned && !said {
 				said = true
 				n.Logger.Warn("the recovered cluster does not know a tree of this node, which leaves it alone: "+
 					"to have it again, add it to gatesync.yaml of another member first", "tree", name)

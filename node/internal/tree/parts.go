@@ -90,6 +90,11 @@ func (p *parts) opensQuickly() (bool, error) {
 }
 
 func (p *parts) agree(ctx context.Context) (err error) {
+	f, known := p.node.Record.Tree(p.name)
+	// A tree that has forgotten its past must not follow a log that is still being read. It may also have ended there.
+	if f.New && f.Returned && await.Poll(ctx, agreePause(nil), p.node.Members.LogRead) != nil {
+		return ctx.Err()
+	}
 	ended := p.ended()
 	if ended {
 		p.renewed = true
@@ -97,8 +102,7 @@ func (p *parts) agree(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	known := false
-	if p.agreed, known = p.node.Record.Tree(p.name); !known || p.agreed.New || ended {
+	if p.agreed = f; !known || f.New || ended {
 		p.agreed, err = p.node.agree(ctx, p.name, p.Settings().Preset, p.Settings().Path)
 	}
 	return err
