@@ -197,21 +197,23 @@ func (o *oracle) resynced(n *vcluster.Node, begun time.Time) {
 	}
 }
 
+// isLeft reports whether any gateway still has the file of a removal.
+func (o *oracle) isLeft(w *write) bool {
+	return slices.ContainsFunc(o.c.Gateways(), func(n *vcluster.Node) bool { return o.of(n).files[w.file] != "" })
+}
+
 // approved checks that an `approve` which has failed in a healthy cluster has deleted nothing.
 func (o *oracle) approved(n *vcluster.Node, begun time.Time, code int) {
-	isLeft := func(w *write) bool {
-		return slices.ContainsFunc(o.c.Gateways(), func(other *vcluster.Node) bool { return o.of(other).files[w.file] != "" })
-	}
 	unlock := o.lock()
 	o.counts["approvals"]++
 	o.facts[approval] = true
-	held := o.ledger.where(func(w *write) bool { return w.node == n && w.content == "" && w.acknowledged.IsZero() && isLeft(w) })
+	held := o.ledger.where(func(w *write) bool { return w.node == n && w.content == "" && w.acknowledged.IsZero() && o.isLeft(w) })
 	if unlock(); code == 0 || len(held) == 0 {
 		return
 	}
 	time.Sleep(maxLag)
 	defer o.lock()()
-	if !slices.ContainsFunc(held, isLeft) && len(o.troubled(begun.Add(-reconnectTime))) == 0 {
+	if !slices.ContainsFunc(held, o.isLeft) && len(o.troubled(begun.Add(-reconnectTime))) == 0 {
 		o.report(ruleApprove, fmt.Sprintf("it exits with %d on %s, and %s is deleted everywhere", code, n.Name, held[0].file))
 	}
 }

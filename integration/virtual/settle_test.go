@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -139,7 +140,7 @@ func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
 	})) > 0
 	restore := m.had(time.Time{}, restoredTrees, otherRoots)
 	for _, w := range o.ledger.where(func(w *write) bool { return w.node == n && !w.published && files[w.file] == w.content }) {
-		key := strings.TrimSuffix(w.file, ".crt") + ".key"
+		key, certificate := strings.TrimSuffix(w.file, ".crt")+".key", strings.TrimSuffix(w.file, ".key")+".crt"
 		switch {
 		case !w.acknowledged.IsZero() || w.excused && restore:
 		case w.beforeJoin:
@@ -147,9 +148,11 @@ func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
 		case w.isTypo(), w.isBad() && startedBad:
 			steps = append(steps, []string{"write", w.file, "corrected at " + o.c.Timeline.Elapsed().String()})
 		case w.content == "":
-			approve = true
+			approve = approve || o.isLeft(w) // without held deletions, `approve` would overrule a take-back
 		case strings.HasSuffix(w.file, ".crt") && files[key] != contentOf(key, w.text):
 			steps = append(steps, []string{"write", key, w.text})
+		case strings.HasSuffix(w.file, ".key") && o.lostFirstHalf(n, certificate, w):
+			steps = append(steps, []string{"write", certificate, w.text})
 		}
 	}
 	if restore {
@@ -159,6 +162,13 @@ func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
 		return append(steps, []string{"gatesync", "approve"})
 	}
 	return steps
+}
+
+// lostFirstHalf reports whether a restore has removed a certificate before its key was written.
+func (o *oracle) lostFirstHalf(n *vcluster.Node, certificate string, key *write) bool {
+	first := o.ledger.find(certificate, contentOf(certificate, key.text))
+	return first != nil && o.of(n).had(first.at, restoredLog) && n.Files()[certificate] != first.content &&
+		!slices.ContainsFunc(o.ledger[certificate], func(w *write) bool { return w.at.After(key.at) })
 }
 
 // tryLock repeats the line of a cron job with a short timeout.
