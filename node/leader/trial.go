@@ -102,7 +102,10 @@ func (t *trial) proven(r manifest.Rollout) manifest.Revision {
 // since is when this node began to lead, or zero.
 func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways []Gateway, since, now time.Time) []Gateway {
 	gateways = slices.DeleteFunc(gateways, t.stranded)
-	seen := map[string]gatewayObservation{}
+	seen, timeout := map[string]gatewayObservation{}, lostTimeout(r)
+	if r.Rules.AuthorFirst && len(gateways) > 2 && len(lists.Filter(gateways, func(g Gateway) bool { return g.Alive })) == 1 {
+		timeout = time.Minute // the only voter of a pair still leads when it is the one that is cut off
+	}
 	for i, g := range gateways {
 		if r.UpTo(g.ID) <= r.Base {
 			continue
@@ -120,7 +123,7 @@ func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways [
 		t.noteLastChance(r, &gateways[i], &s)
 		seen[g.ID] = s
 		// Silence from before the change does not count, because a node that returns may commit before its first heartbeat.
-		gateways[i].Lost = g.Lost && now.Sub(s.begun) > lostTimeout(r) || now.Sub(silentSince(s.alive, since)) > lostTimeout(r)
+		gateways[i].Lost = g.Lost && now.Sub(s.begun) > timeout || now.Sub(silentSince(s.alive, since)) > timeout
 	}
 	t.noteRemovals(r, members)
 	t.seen, t.names = seen, map[string]string{}
