@@ -107,7 +107,8 @@ func (x *treeReceiver) disownEndedTree(ctx context.Context, m *pb.PushTree) erro
 	for i := range x.disk {
 		x.disk[i].Was = loop.Ancestor{}
 	}
-	return x.t.Agree(ctx, lists.Map(x.disk, func(v worktree.Surveyed) loop.Update { return loop.Update{Path: v.Path} }))
+	forgotten := lists.Map(x.disk, func(v worktree.Surveyed) loop.Update { return loop.Update{Path: v.Path} })
+	return errors.Join(x.t.Agree(ctx, forgotten), x.t.WritePushed(func() []byte { return nil }))
 }
 
 // adoptPresetLimit gives a tree that was never pushed to the limit that a cluster's new tree gets with its preset.
