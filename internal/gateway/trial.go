@@ -24,8 +24,6 @@ const (
 	reportTimeout = 1500 * time.Millisecond
 	// nextEditTimeout is longer than a program must write a file until its edits no longer wait for quiet.
 	nextEditTimeout = 12 * time.Second
-	// busyCommits is how many commits of one trial show that a program writes a file all the time.
-	busyCommits = 3
 )
 
 // trial is what the planner remembers about a change that this gateway gets before others.
@@ -166,7 +164,7 @@ func (p *Planner) suspectsFirst(main *Tree) bool {
 	writes := map[manifest.Path]int{}
 	for _, c := range slices.Backward(commits) {
 		for _, ch := range c.Changes {
-			if writes[ch.Path]++; writes[ch.Path] < busyCommits && !ch.New.IsDir() && (c.Revision <= failure.Revision || c.Retry.Of != 0) {
+			if writes[ch.Path]++; writes[ch.Path] < fate.BusyCommits && !ch.New.IsDir() && (c.Revision <= failure.Revision || c.Retry.Of != 0) {
 				return true
 			}
 		}

@@ -56,7 +56,7 @@ func groupsOf(back []manifest.Change, before, commits []manifest.Commit) (all []
 	}
 	for _, c := range before {
 		for _, ch := range c.Changes {
-			if g := byRoot[ch.Path]; g != nil && time.Duration(g.commits[0].Time-c.Time) < busyPeriod {
+			if g := byRoot[ch.Path]; g != nil && time.Duration(g.commits[0].Time-c.Time) < BusyPeriod {
 				g.earlier++
 			}
 		}

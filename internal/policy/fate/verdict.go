@@ -13,9 +13,9 @@ const (
 	WriterGracePeriod = 3 * time.Second
 	// maxGuesses is how many take-backs may leave files on a broken gateway. The next one takes all.
 	maxGuesses = 3
-	// busyCommits is how often a file must change during a trial, and the busyPeriod before it, to count as the work of a program.
-	busyCommits = 3
-	busyPeriod  = 10 * time.Second
+	// BusyCommits is how often a file must change during a trial, and the BusyPeriod before it, to count as the work of a program.
+	BusyCommits = 3
+	BusyPeriod  = 10 * time.Second
 	// Edits of one revision were made together if they are less than editGap apart. Times count up to maxEditAge.
 	editGap    = time.Second
 	maxEditAge = 10 * time.Minute
@@ -101,7 +101,7 @@ func (v *Verdict) retry(g *group, node string, kept bool) {
 // because its writer would go on from the old content. Of the others, those that came after the first failure are less likely.
 func (f Failure) sortSuspects(tried []*group) int {
 	innocence := func(a, b *group) int {
-		return cmp.Or(cmp.Compare((a.earlier+len(a.commits))/busyCommits, (b.earlier+len(b.commits))/busyCommits),
+		return cmp.Or(cmp.Compare((a.earlier+len(a.commits))/BusyCommits, (b.earlier+len(b.commits))/BusyCommits),
 			cmp.Compare(max(a.commits[0].Revision, f.Since), max(b.commits[0].Revision, f.Since)),
 			cmp.Compare(len(a.commits), len(b.commits)))
 	}

@@ -3,6 +3,7 @@ package lostedit
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
@@ -63,20 +64,19 @@ func (c Command) AddTakenBack(edits map[manifest.Path]Edit, all []Change, tree s
 }
 
 // editedAfter reports whether a good edit has followed a take-back. A path that also changed during the failed trial
-// without being guilty, or several times since, does not count, because a program such as fail2ban may write it all the time.
+// without being guilty, or several times right after it, does not count, because a program such as fail2ban may write it.
 func (c Command) editedAfter(all []Change, back manifest.Commit) bool {
-	const busyCommits = 3
 	commits := map[[2]string]int{}
 	for _, ch := range all {
 		switch key, rev := [2]string{ch.Commit.Tree, string(ch.Path)}, ch.Commit.Revision; {
 		case ch.Commit.ID.Node != c.Node, rev < back.TakesBack, ch.Fate.State == fate.TakenBack:
 		case rev < back.Revision:
-			commits[key] = busyCommits
-		case ch.Fate.State == fate.Stands:
+			commits[key] = fate.BusyCommits
+		case ch.Fate.State == fate.Stands && (commits[key] == 0 || time.Duration(ch.Commit.Time-back.Time) < 2*fate.BusyPeriod):
 			commits[key]++
 		}
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Values(commits)), func(n int) bool { return n < busyCommits })
+	return slices.ContainsFunc(slices.Collect(maps.Values(commits)), func(n int) bool { return n < fate.BusyCommits })
 }
 
 // Worst returns the worst state of some changes, and the newest revision that has tried one of them again, or 0.
