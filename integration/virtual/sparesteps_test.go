@@ -11,6 +11,7 @@ import (
 func spareVerbs() map[string]verb {
 	return map[string]verb{
 		"spare-add":    {"[FILE]", (*session).addSpare},
+		"spare-closed": {"", func(s *session, _ []string) error { return os.Mkdir(s.spareDir(), 0o700) }},
 		"spare-has":    {"FILES [WITHIN]", (*session).hasSpare},
 		"spare-listed": {"yes|no [WITHIN]", (*session).listsSpare},
 	}

@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 
 	"github.com/gatesync/gatesync/checkout"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -22,10 +23,10 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, pa
 	root := checkout.RootAccess(path)
 	for {
 		first, present := rules.First(preset), rules.Find(n.Log.Rules().GetTrees(), f.Name)
-		if root != "" {
+		maps.Copy(first, rules.FromProto(present.GetRules()))
+		if root != "" && (first[rules.RootAccess] == nil || f.ID != logformat.FirstTreeID(f.ID)) { // an ended tree had its own directory
 			first[rules.RootAccess] = []string{root}
 		}
-		maps.Copy(first, rules.FromProto(present.GetRules()))
 		err := n.putRules(ctx, f.Name, first, present, f.ID) // the log applies an id once
 		if err == nil {
 			return nil
