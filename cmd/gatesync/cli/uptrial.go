@@ -14,14 +14,19 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// tryDaemon has the running daemon try a write and the check in each tree.
-func (a *app) tryDaemon(ctx context.Context) error {
-	res, err := a.ask().Doctor(ctx, &pb.DoctorRequest{Trial: true})
+// tryDaemon has the running daemon try a write and the check in each tree. It outlasts a restart to rejoin the cluster.
+func (a *app) tryDaemon(ctx context.Context) (err error) {
+	var res *pb.DoctorResponse
+	_ = await.PollWithin(ctx, serviceStartTimeout, daemonPollInterval, func() bool { // err has the last failure
+		res, err = a.ask().Doctor(ctx, &pb.DoctorRequest{Trial: true})
+		return !daemonLost(err)
+	})
 	if grpcstatus.Code(err) == codes.Unimplemented || len(res.GetJson()) > 0 {
 		fmt.Fprintln(a.Stderr, "warning: the daemon has an older version, so its trees were not tried")
 		return nil

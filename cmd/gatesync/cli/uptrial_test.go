@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,11 +10,18 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
+	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 const mockServerDir = "apim/repository/deployment/server"
@@ -61,6 +69,36 @@ func TestAnAddedTreeGetsItsOwnHooks(t *testing.T) {
 		got, hooked := a.withOwnHooks(t.Context(), config.Tree{Name: "apis", Path: s.path(c.dir)}, all)
 		if hooked != c.hooks || (got.Hooks.Check != "") != c.hooks || strings.Contains(said.String(), "gets no hooks") != c.warned {
 			t.Errorf("%+v: %+v, %s", c, got, &said)
+		}
+	}
+}
+
+// rejoiningDaemon is unavailable for its first trial.
+type rejoiningDaemon struct {
+	pb.UnimplementedLocalServer
+	calls  atomic.Int32
+	failed []string
+}
+
+func (d *rejoiningDaemon) Doctor(context.Context, *pb.DoctorRequest) (*pb.DoctorResponse, error) {
+	if d.calls.Add(1) == 1 {
+		return nil, grpcstatus.Error(codes.Unavailable, "the daemon stops")
+	}
+	return &pb.DoctorResponse{Failed: d.failed}, nil
+}
+
+func TestTheTrialOutlastsARejoin(t *testing.T) {
+	for _, failed := range [][]string{nil, {"the check fails"}} {
+		a, daemon, server := &app{dataDir: t.TempDir()}, &rejoiningDaemon{failed: failed}, grpc.NewServer()
+		socket, err := local.Listen(a.dataDir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pb.RegisterLocalServer(server, daemon)
+		go func() { _ = server.Serve(socket) }() // it ends with Stop
+		t.Cleanup(server.Stop)
+		if err := a.tryDaemon(t.Context()); (err != nil) != (failed != nil) || daemon.calls.Load() != 2 {
+			t.Errorf("failures %q: got %v after %d calls", failed, err, daemon.calls.Load())
 		}
 	}
 }
