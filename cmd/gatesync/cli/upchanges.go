@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/policy/setting"
 	"github.com/gatesync/gatesync/node/datadir"
 )
 
@@ -75,7 +76,7 @@ func (a *app) applyChanges(ctx context.Context, f *upFlags) error {
 		if err := write(); err != nil {
 			return err
 		}
-		if f.service && !a.serviceIsCurrent(ctx) {
+		if f.service && (!a.serviceIsCurrent(ctx) || slices.ContainsFunc(setting.Node()[setting.Restart], f.sets)) {
 			f.changed = true
 			fmt.Fprintln(a.textOut(), "the service would be started anew")
 		} else if f.service && slices.ContainsFunc(f.changes, func(c up.Change) bool { return inUnits(c.Key) }) {
@@ -125,7 +126,17 @@ func (a *app) compareFlags(cmd *cobra.Command, f *upFlags, cfg config.Config, la
 		return fmt.Errorf("--observer: this node takes part in Raft; run `gatesync demote %s --observer`, or omit the flag", cfg.Name)
 	}
 	running, _ := a.configInForce(cmd.Context()) // otherwise no port counts as its own
-	return errors.Join(lists.Map(f.changes, func(c up.Change) error { return a.refuseChange(cmd.Context(), c, running, f.service) })...)
+	now, _ := a.settings(cmd.Context(), false)   // without a daemon, no key waits for a restart
+	pending := lists.Filter([]up.Change{{Key: "listen", To: cfg.Listen}, {Key: "http", To: cfg.HTTP}}, func(c up.Change) bool {
+		return slices.Contains(now.Restart, c.Key) && !f.sets(c.Key) && (c.Key != "http" || !cfg.HTTPUnset)
+	})
+	pending = append(pending, f.changes...)
+	return errors.Join(lists.Map(pending, func(c up.Change) error { return a.refuseChange(cmd.Context(), c, running, f.service) })...)
+}
+
+// sets reports whether the flags change a key.
+func (f *upFlags) sets(key string) bool {
+	return slices.ContainsFunc(f.changes, func(c up.Change) bool { return c.Key == key })
 }
 
 // refuseChange returns an error if the daemon could not run with a change.
@@ -138,12 +149,13 @@ func (a *app) refuseChange(ctx context.Context, c up.Change, running config.Conf
 	if !listens || c.To == "" {
 		return nil
 	}
+	name := fmt.Sprintf("--%s (`%[1]s` in gatesync.yaml)", c.Key)
 	number, _ := strconv.Atoi(port)
 	switch err := a.tryListen(c.To); {
 	case service && !strings.HasSuffix(own, ":"+port) && number > 0 && number < 1024 && !systemd.MayUseLowPorts(ctx):
-		return fmt.Errorf("--%s: the service may only use ports from 1024 without CAP_NET_BIND_SERVICE; nothing was changed", c.Key)
+		return fmt.Errorf("%s: the service may only use ports from 1024 without CAP_NET_BIND_SERVICE; nothing was changed", name)
 	case err != nil && (!errors.Is(err, syscall.EADDRINUSE) || !strings.HasSuffix(own, ":"+port)):
-		return fmt.Errorf("%w; nothing was changed", config.ListenError("--"+c.Key, c.To, err))
+		return fmt.Errorf("%w; nothing was changed", config.ListenError(name, c.To, err))
 	}
 	return nil
 }
