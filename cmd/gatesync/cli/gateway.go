@@ -50,6 +50,8 @@ func (f *gatewayFlags) readGateways(cmd *cobra.Command, a *app) error {
 	f.health = config.Typed(f.health)
 	if f.health != "" && len(f.requests) != 1 {
 		return usage(cmd, errors.New("--health belongs to exactly one --gateway; otherwise set `hooks.health` in gatesync.yaml"))
+	} else if cmd.Flags().Changed("health") && len(f.requests) == 0 {
+		fmt.Fprintln(a.Stderr, `warning: --health "" resets the health hook only together with --gateway`)
 	}
 	return nil
 }

@@ -58,7 +58,10 @@ func (f *nodeFlags) add(cmd *cobra.Command) {
 
 // request returns what the given flags ask for.
 func (f *nodeFlags) request(cmd *cobra.Command, a *app) (r up.Request, err error) {
-	r = up.Request{Settings: map[string]string{}, Gateways: f.requests, Health: f.health}
+	r = up.Request{Settings: map[string]string{}, Gateways: f.requests}
+	if cmd.Flags().Changed("health") && len(f.requests) > 0 {
+		r.Health = &f.health
+	}
 	r.Roles = lists.Filter([]string{"witness", "observer"}, cmd.Flags().Changed)
 	if cmd.Flags().Changed("follower") {
 		r.Roles = lists.AppendNew(r.Roles, "observer")

@@ -107,6 +107,13 @@ func (a *app) compareFlags(cmd *cobra.Command, f *upFlags, cfg config.Config, la
 		return usage(cmd, err)
 	}
 	f.changes = append(f.changes, due...)
+	for _, p := range f.plans { // the output shows the health hook that stays in force
+		for i, t := range p.Trees {
+			if have, ok := setup.TreeAt(cfg.Trees, t.Path); ok && !f.sets("trees."+have.Name+".hooks.health") {
+				p.Trees[i].Hooks.Health = have.Hooks.Health
+			}
+		}
+	}
 	for _, c := range left {
 		how := map[bool]string{true: "trees add", false: "config set"}[c.Tree != nil]
 		fmt.Fprintf(a.Stderr, "%s stays %q, although a flag has %q; `gatesync %s` changes it\n", c.Key, c.From, c.To, how)

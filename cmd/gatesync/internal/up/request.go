@@ -22,8 +22,8 @@ type Request struct {
 	Trees    []config.Tree     // of --tree
 	Gateways []setup.Request
 	Plans    []setup.Plan // one for each of Gateways, or none
-	Health   string
-	Roles    []string // witness, observer
+	Health   *string      // nil without the flag; "" asks for the hook of the plan
+	Roles    []string     // witness, observer
 }
 
 // Change is one difference between a Request and the settings.
@@ -52,8 +52,8 @@ func LastFlags(d datadir.Dir) (last Flags) {
 // Flags returns the words for r.
 func (r Request) Flags() Flags {
 	flags := append(lists.Map(r.Gateways, gatewayFlag), r.Roles...)
-	if r.Health != "" {
-		flags = append(flags, "health="+r.Health)
+	if r.Health != nil {
+		flags = append(flags, "health="+*r.Health)
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.Settings)) {
 		flags = append(flags, key+"="+r.Settings[key])
@@ -144,8 +144,8 @@ func (r Request) gatewayChanges(trees []config.Tree, last Flags) (all []Change) 
 			switch have, ok := setup.TreeAt(trees, want.Path); {
 			case !ok && (isNew || p.IsNew(trees) && !named):
 				all = append(all, Change{Key: "trees." + want.Name + ".path", To: want.Path, Tree: &want})
-			case ok && r.Health != "" && want.Hooks.Health == r.Health && have.Hooks.Health != r.Health:
-				add("health="+r.Health, [2]string{"trees." + have.Name + ".hooks.health", r.Health})
+			case ok && r.Health != nil && want.Hooks.Health != "" && have.Hooks.Health != want.Hooks.Health:
+				add("health="+*r.Health, [2]string{"trees." + have.Name + ".hooks.health", want.Hooks.Health})
 			}
 		}
 	}

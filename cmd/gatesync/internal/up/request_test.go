@@ -30,7 +30,7 @@ func TestCompare(t *testing.T) {
 		{Name: "nginx", Path: path, Preset: "nginx", Hooks: config.Hooks{Check: "check", Health: "found"}}, {Name: "b", Path: "/b"},
 	}}}}
 	health := gateway
-	health.Health = "found"
+	health.Health = new("found")
 	after := func(r Request) Flags {
 		if err := r.Save(d); err != nil {
 			t.Fatal(err)
