@@ -114,13 +114,16 @@ the file. The others wait for that file, and all keep its token valid.`,
 		case err != nil:
 			return err
 		}
+		cfg, err := a.load(nil) // the start of the daemon reports a failure
+		if err == nil && done && !f.dryRun {
+			a.warnOfUnreachable(cmd.Context(), &f, cfg.Advertise)
+		}
 		a.warnOfVariables(cmd.Context(), &f)
 		if err := a.printFacts(upResult{Changed: f.changed, Changes: list(f.changes), Gateways: list(f.jsonGateways())}); done || err != nil {
 			return err
 		}
 		a.daemon.trial = f.changed && len(f.plans) > 0
 		defer periodic.InBackground(cmd.Context(), func(ctx context.Context) { a.offerSecret(ctx, f.secret) })()
-		cfg, err := a.load(nil)                             // the start of the daemon reports a failure
 		if err == nil && f.joined && isTerminal(a.Stderr) { // only for its progress
 			defer periodic.InBackground(cmd.Context(), func(ctx context.Context) { _ = a.finishJoin(ctx, cfg) })()
 		}

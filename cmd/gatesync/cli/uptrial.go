@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"syscall"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	grpcstatus "google.golang.org/grpc/status"
@@ -15,9 +16,12 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/redact"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport"
 )
 
 // tryDaemon has the running daemon try a write and the check in each tree. It outlasts a restart to rejoin the cluster.
@@ -82,4 +86,20 @@ func (a *app) refuseOtherDaemon(ctx context.Context) error {
 
 func (a *app) daemonAnswers(ctx context.Context) bool {
 	return a.withLocal(ctx, func(pb.LocalClient) error { return nil }) == nil
+}
+
+// warnOfUnreachable tries the addresses of --advertise and --health. It only warns, because NAT and a stopped gateway are valid.
+func (a *app) warnOfUnreachable(ctx context.Context, f *upFlags, advertised string) {
+	if config.IsURL(f.health) && !setup.AsksElsewhere(ctx, f.health) {
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+		defer cancel()
+		if err := setup.ProbeHTTP(ctx, f.health); err != nil {
+			fmt.Fprintf(a.Stderr, "warning: --health fails now, so this gateway counts as unhealthy: %s\n", redact.Passwords(err.Error()))
+		}
+	}
+	if f.settings.Advertise != "" {
+		if _, err := transport.ClusterAt(ctx, advertised); err != nil {
+			fmt.Fprintf(a.Stderr, "warning: no node answers at --advertise; unless NAT is the cause, correct the flag: %v\n", err)
+		}
+	}
 }

@@ -102,3 +102,20 @@ func TestTheTrialOutlastsARejoin(t *testing.T) {
 		}
 	}
 }
+
+func TestUpWarnsOfAddressesThatDoNotAnswer(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	var said strings.Builder
+	var f upFlags
+	f.health = server.URL
+	a := &app{Program: Program{Stderr: &said}}
+	if a.warnOfUnreachable(t.Context(), &f, f.settings.Advertise); said.Len() > 0 {
+		t.Errorf("the URL answers: %s", &said)
+	}
+	server.Close()
+	f.settings.Advertise = server.Listener.Addr().String()
+	a.warnOfUnreachable(t.Context(), &f, f.settings.Advertise)
+	if !strings.Contains(said.String(), "warning: --health") || !strings.Contains(said.String(), "no node answers at --advertise") {
+		t.Errorf("neither answers: %s", &said)
+	}
+}
