@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
@@ -42,13 +43,10 @@ func RevisionOf(c manifest.Commit) Revision {
 
 // named returns revisions with the names of their authors, where those are known.
 func named(list []Revision, members []status.MemberStatus) []Revision {
-	names := map[string]string{}
-	for _, m := range members {
-		names[m.ID] = m.Name
-	}
 	list = slices.Clone(list)
 	for i := range list {
-		list[i].Node = cmp.Or(names[list[i].Node], list[i].Node)
+		author, _ := lists.Find(members, func(m status.MemberStatus) bool { return m.ID == list[i].Node })
+		list[i].Node = cmp.Or(author.Name, list[i].Node)
 	}
 	return list
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -57,10 +58,7 @@ daemon stopped before it ended.`,
 		if limit > 0 {
 			actions = actions[:min(len(actions), int(limit))]
 		}
-		if err := a.showActions(actions); err != nil {
-			return err
-		}
-		return a.reportFailures(results)
+		return cmp.Or(a.showActions(actions), a.reportFailures(results))
 	}
 	return a.jsonFlag(cmd)
 }

@@ -181,9 +181,7 @@ func (a *app) updateService(ctx context.Context, cfg config.Config, changed []st
 		return err
 	}
 	// Wait until the restarted daemon can use the trees, or has had the time for it.
-	ctx, cancel := context.WithTimeout(ctx, openAfterRestart)
-	defer cancel()
-	_ = await.Success(ctx, 100*time.Millisecond, func() error { return a.checkUsable(ctx, placed) })
+	_ = await.PollWithin(ctx, openAfterRestart, 100*time.Millisecond, func() bool { return a.checkUsable(ctx, placed) == nil })
 	return nil
 }
 

@@ -139,18 +139,15 @@ has an error, nothing changes. Trees are opened, closed or reopened as needed.`,
 		if err != nil {
 			return err
 		}
-		if a.json {
-			return a.printJSON(s)
-		}
 		if len(s.Applied) > 0 {
-			fmt.Fprintf(a.Stdout, "now in effect: %s\n", keyList(s.Applied))
+			fmt.Fprintf(a.textOut(), "now in effect: %s\n", keyList(s.Applied))
 			a.printServiceAdvice(cmd.Context(), s.Applied)
 		}
 		a.printPendingSettings(s)
 		if len(s.Applied)+len(s.Waiting) == 0 {
-			fmt.Fprintln(a.Stdout, "nothing has changed")
+			fmt.Fprintln(a.textOut(), "nothing has changed")
 		}
-		return nil
+		return a.printFacts(s)
 	}
 	return a.jsonFlag(cmd)
 }

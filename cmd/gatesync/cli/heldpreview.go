@@ -24,12 +24,6 @@ func (a *app) readCurrentNode(ctx context.Context, fn nodeFunc) error {
 	return a.readNode(ctx, node.ClusterPreferred, fn)
 }
 
-func (a *app) showHints(hints []string) {
-	for _, hint := range hints {
-		fmt.Fprintln(a.Stderr, a.advise(hint))
-	}
-}
-
 // showPreview prints what approve or restore would do. It fails if a tree would refuse the command.
 func (a *app) showPreview(res *pb.ResolveResponse, verb string) (failed error) {
 	if len(res.GetFailed()) > 0 {

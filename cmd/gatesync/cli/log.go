@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
@@ -181,14 +182,10 @@ func summarize(changes []manifest.Committed, pathsFollow bool) string {
 	if len(changes) == 1 && !pathsFollow {
 		return sign(changes[0]) + " " + text.Path(string(changes[0].Path))
 	}
-	n := map[string]int{}
-	for _, c := range changes {
-		n[sign(c)]++
-	}
 	var counts []string
 	for _, kind := range []struct{ sign, verb string }{{"+", "added"}, {"~", "changed"}, {"-", "deleted"}} {
-		if n[kind.sign] > 0 {
-			counts = append(counts, text.Count(n[kind.sign])+" "+kind.verb)
+		if n := lists.Count(changes, func(c manifest.Committed) bool { return sign(c) == kind.sign }); n > 0 {
+			counts = append(counts, text.Count(n)+" "+kind.verb)
 		}
 	}
 	summary := text.Plural(len(changes), "path") + because(strings.Join(counts, ", "))

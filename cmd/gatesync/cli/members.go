@@ -23,22 +23,20 @@ are marked "chosen"; the cluster assigns all other roles.`,
 		Example: "  gatesync members --json",
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		s, err := a.daemonStatus(cmd.Context())
-		if err != nil {
-			return err
-		}
-		rows := [][]string{{"MEMBER", "ROLE", "ADDRESS", "ALIVE", "APPLIED", "CONTENT", "VERSION", "ID"}}
-		for _, m := range s.Members {
-			content := text.Count(m.Content)
-			if m.Missing > 0 {
-				content += ", lacks " + text.Plural(m.Missing, "blob")
+		return a.withStatus(cmd.Context(), nodeChoice{}, func(a *app, s status.Status) error {
+			rows := [][]string{{"MEMBER", "ROLE", "ADDRESS", "ALIVE", "APPLIED", "CONTENT", "VERSION", "ID"}}
+			for _, m := range s.Members {
+				content := text.Count(m.Content)
+				if m.Missing > 0 {
+					content += ", lacks " + text.Plural(m.Missing, "blob")
+				}
+				rows = append(rows, append(memberRow(s, m, time.Now()), content, m.Version, m.ID))
 			}
-			rows = append(rows, append(memberRow(s, m, time.Now()), content, m.Version, m.ID))
-		}
-		table(a.textOut(), rows)
-		writeChosenNote(a.textOut(), s.Members)
-		fmt.Fprintf(a.textOut(), "\nquorum %s\n", quorumLine(s))
-		return a.printFacts(s.Members)
+			table(a.textOut(), rows)
+			writeChosenNote(a.textOut(), s.Members)
+			fmt.Fprintf(a.textOut(), "\nquorum %s\n", quorumLine(s))
+			return a.printFacts(s.Members)
+		})
 	}
 	return a.jsonFlag(cmd)
 }

@@ -200,11 +200,8 @@ func (a *app) refuseDeployments(trees []config.Tree) (err error) {
 
 // awaitTurn waits for other commands that run the node, and for a daemon that is starting.
 func (a *app) awaitTurn(ctx context.Context, use nodeUse) (end func(), err error) {
-	if use.turnTimeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, use.turnTimeout)
-		defer cancel()
-	}
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(use.turnTimeout, math.MaxInt64))
+	defer cancel()
 	dir := datadir.Dir(a.dataDir)
 	other := func() string {
 		if pid := dir.LockHolder(); pid > 1 {

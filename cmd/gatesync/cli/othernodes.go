@@ -92,12 +92,9 @@ func (a *app) onNodes(ctx context.Context, c nodeChoice, here func(context.Conte
 
 // pointToOthers follows an empty list of this node with the command for all nodes, if another one has entries.
 func (a *app) pointToOthers(ctx context.Context, c pb.LocalClient, has func(status.MemberStatus) bool, command string) {
-	if a.json {
-		return
-	}
 	s, err := client.Status(ctx, c)
 	if err == nil && slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.ID != s.Node.ID && m.Alive && has(m) }) {
-		fmt.Fprintln(a.Stderr, a.advise("other nodes have some: `"+command+"` lists them"))
+		fmt.Fprintln(a.textErr(), a.advise("other nodes have some: `"+command+"` lists them"))
 	}
 }
 

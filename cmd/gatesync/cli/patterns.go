@@ -61,9 +61,6 @@ func (a *app) typedPatternList(key, value string) string {
 
 // targetPatterns returns the patterns of --ignore. They may have the full path of the source or of the target.
 func (a *app) targetPatterns(address string, f *pushFlags) []string {
-	if len(f.ignore) == 0 {
-		return nil
-	}
 	to, _ := push.ParseAddress(address) // the caller reports a bad address
 	roots := []string{to.SSH.Path}
 	for _, dir := range []string{f.from, to.Dir} {
@@ -74,7 +71,7 @@ func (a *app) targetPatterns(address string, f *pushFlags) []string {
 	if f.from == "" {
 		roots = append(roots, a.treeRoots(f.trees...)...)
 	}
-	return listOf(f.ignore, func(pattern string) string { return a.typedPattern(pattern, roots...) })
+	return lists.Map(f.ignore, func(pattern string) string { return a.typedPattern(pattern, roots...) })
 }
 
 // typedRules applies typedPattern to the arguments of `rules set`. It refuses the full path of another tree.

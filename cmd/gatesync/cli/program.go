@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/platform"
 )
 
@@ -111,14 +112,7 @@ func (a *app) jsonFlag(cmd *cobra.Command) *cobra.Command {
 }
 
 // variable returns a variable of the environment, or "".
-func (a *app) variable(name string) (value string) {
-	for _, variable := range a.Environ {
-		if v, ok := strings.CutPrefix(variable, name+"="); ok {
-			value = v
-		}
-	}
-	return value
-}
+func (a *app) variable(name string) string { return setup.Machine{Environ: a.Environ}.Getenv(name) }
 
 // listOrEnv returns the values of a repeatable flag, or else the words of a GATESYNC_ variable.
 func (a *app) listOrEnv(values []string, name string) []string {

@@ -10,6 +10,7 @@ import (
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
 
+	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/status"
@@ -84,6 +85,15 @@ func (p *progress) show(x *pb.Progress) {
 	p.set(p.what, x.GetTree(), work.Amount{Items: x.GetDone(), Bytes: x.GetBytesDone()}, work.Amount{Items: x.GetTotal(), Bytes: x.GetBytesTotal()}, 0)
 }
 
+// phases names the work of each phase of a push.
+var phases = map[string]string{"look": "compare files", "send": "send content", "apply": "put files in place"}
+
+// showPush displays the latest figures of a push.
+func (p *progress) showPush(x target.Progress) {
+	p.set(phases[x.Phase], x.Tree,
+		work.Amount{Items: uint64(x.Done), Bytes: uint64(x.Bytes)}, work.Amount{Items: uint64(x.Total), Bytes: uint64(x.Of)}, x.Wire)
+}
+
 // set displays the latest figures of one kind of work in a tree. A new kind restarts the meter.
 func (p *progress) set(what, tree string, done, total work.Amount, wire int64) {
 	p.mu.Lock()
@@ -116,12 +126,8 @@ func (p *progress) set(what, tree string, done, total work.Amount, wire int64) {
 				return overview.Progress(s.Status) + s.sent()
 			})))
 	}
-	part, whole := done.Items, total.Items
-	if total.Bytes > 0 {
-		part, whole = done.Bytes, total.Bytes
-	}
-	t.bar.SetTotal(int64(whole), false)
-	t.bar.SetCurrent(int64(part))
+	t.bar.SetTotal(100, false)
+	t.bar.SetCurrent(int64(100 * overview.Share(work.Status{Done: done, Total: total})))
 }
 
 func (p *progress) line(tree string, t *treeProgress, now time.Time) {

@@ -124,7 +124,7 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 			if res.GetResolved() > 0 || len(res.GetAffected()) > 0 {
 				found.Store(true)
 			}
-			defer a.showHints(res.GetHints())
+			defer printOptional(a.Stderr, "%s\n", strings.Join(listOf(res.GetHints(), a.advise), "\n"))
 			if dryRun {
 				return a.showPreview(res, verb)
 			}

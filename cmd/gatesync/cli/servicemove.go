@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -43,8 +42,6 @@ func (a *app) allowMove(ctx context.Context, req *pb.MoveTreeRequest) error {
 		return err
 	}
 	// The new daemon refuses a move until it has opened the tree. The move itself reports a lasting refusal.
-	ctx, cancel := context.WithTimeout(ctx, serviceStartTimeout)
-	defer cancel()
-	_ = await.Success(ctx, 200*time.Millisecond, try)
+	_ = await.PollWithin(ctx, serviceStartTimeout, daemonPollInterval, func() bool { return try() == nil })
 	return nil
 }

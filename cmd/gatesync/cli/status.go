@@ -240,9 +240,7 @@ func writeTrees(w io.Writer, s status.Status) {
 	}), "PATH")
 	for _, t := range s.Trees {
 		for _, line := range []string{locationLine(t), diagnosis.Operation(t), diagnosis.Gateway(t), diagnosis.Standby(t), directionLine(t)} {
-			if line != "" {
-				fmt.Fprintf(w, "%s: %s\n", t.Name, line)
-			}
+			printOptional(w, t.Name+": %s\n", line)
 		}
 	}
 }
@@ -272,10 +270,7 @@ func proxyLine(s status.Status) string {
 			proxy, via = m.Proxy, append(via, m.Name)
 		}
 	}
-	if proxy == "" {
-		return ""
-	}
-	return fmt.Sprintf("through the proxy %s (the daemon's HTTPS_PROXY; NO_PROXY exempts hosts): %s", proxy, strings.Join(via, ", "))
+	return optional("through the proxy %s (the daemon's HTTPS_PROXY; NO_PROXY exempts hosts): ", proxy) + strings.Join(via, ", ")
 }
 
 // directionLine describes a tree that takes no edits. It returns "" for other trees.

@@ -140,20 +140,16 @@ func (a *app) targetsListCmd() *cobra.Command {
 }
 
 func (a *app) listTargets(cmd *cobra.Command, _ []string) error {
-	s, err := a.daemonStatus(cmd.Context())
-	if err != nil {
-		return err
-	}
-	if len(s.Targets) == 0 {
-		return a.printResult(s.Targets, "no targets: add one with `gatesync targets add`\n")
-	}
-	writeTargets(a.textOut(), s.Targets, time.Now())
-	for _, t := range s.Targets {
-		if t.Error != "" {
-			fmt.Fprintf(a.textOut(), "%s: %s\n", t.Name, t.Error)
+	return a.withStatus(cmd.Context(), nodeChoice{}, func(a *app, s status.Status) error {
+		if len(s.Targets) == 0 {
+			return a.printResult(s.Targets, "no targets: add one with `gatesync targets add`\n")
 		}
-	}
-	return a.printFacts(s.Targets)
+		writeTargets(a.textOut(), s.Targets, time.Now())
+		for _, t := range s.Targets {
+			printOptional(a.textOut(), t.Name+": %s\n", t.Error)
+		}
+		return a.printFacts(s.Targets)
+	})
 }
 
 func writeTargets(w io.Writer, list []status.TargetStatus, now time.Time) {

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,8 +29,9 @@ type Machine struct {
 	Proc    string   // where the proc file system is mounted
 }
 
-func (m Machine) env(name string) string {
-	for _, kv := range m.Environ {
+// Getenv returns the last value of a variable, or "".
+func (m Machine) Getenv(name string) string {
+	for _, kv := range slices.Backward(m.Environ) {
 		if value, ok := strings.CutPrefix(kv, name+"="); ok {
 			return value
 		}
@@ -39,7 +41,7 @@ func (m Machine) env(name string) string {
 
 // program returns the path of a program, or "". It looks in dirs, in PATH, and in the directories that only root has in PATH.
 func (m Machine) program(name string, dirs ...string) string {
-	for _, dir := range slices.Concat(dirs, filepath.SplitList(m.env("PATH")), []string{"/usr/local/sbin", "/usr/sbin", "/sbin"}) {
+	for _, dir := range slices.Concat(dirs, filepath.SplitList(m.Getenv("PATH")), []string{"/usr/local/sbin", "/usr/sbin", "/sbin"}) {
 		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil && filepath.IsAbs(path) {
 			return path
 		}
@@ -53,10 +55,7 @@ func (m Machine) Program(service bool) string {
 	if installed := m.program("gatesync"); installed != "" && (service || err != nil || resolved(installed) == own) {
 		return installed
 	}
-	if err != nil {
-		return "gatesync"
-	}
-	return own
+	return cmp.Or(own, "gatesync")
 }
 
 // run returns the output of a program. A nil environment is that of this process.

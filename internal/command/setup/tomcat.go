@@ -108,7 +108,7 @@ func (m Machine) tomcatBase(ctx context.Context, dir string) (base, user string,
 	}
 	bases := []string{dir}
 	if dir == "" {
-		bases = slices.Concat([]string{m.env("CATALINA_BASE"), m.env("CATALINA_HOME")}, active, stopped, []string{
+		bases = slices.Concat([]string{m.Getenv("CATALINA_BASE"), m.Getenv("CATALINA_HOME")}, active, stopped, []string{
 			"/var/lib/tomcat11", "/var/lib/tomcat10", "/var/lib/tomcat9", "/usr/share/tomcat", "/opt/tomcat", "/usr/local/tomcat",
 		})
 	}

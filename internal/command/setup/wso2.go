@@ -52,7 +52,7 @@ func (m Machine) findWSO2(ctx context.Context, home string, o Options) (Plan, er
 			running[resolved(dir)] = append(running[resolved(dir)], args...)
 		}
 	}
-	home = cmp.Or(home, m.env("CARBON_HOME"))
+	home = cmp.Or(home, m.Getenv("CARBON_HOME"))
 	if home == "" && len(running) == 1 {
 		home = slices.Collect(maps.Keys(running))[0]
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -136,9 +137,7 @@ func topNames(operands []operand, l layout) (names []string, err error) {
 			continue
 		}
 		entries, readErr := os.ReadDir(o.path)
-		for _, e := range entries {
-			names = append(names, e.Name())
-		}
+		names = append(names, lists.Map(entries, os.DirEntry.Name)...)
 		err = errors.Join(err, readErr)
 	}
 	return names, err

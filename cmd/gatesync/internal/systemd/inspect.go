@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/account"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/vfs"
@@ -38,9 +39,7 @@ func Inspect(cfg config.Config, places Places, move *Move) Layout {
 			place.Linked = t.Path
 		}
 		l.Trees = append(l.Trees, place)
-		for _, dir := range places[t.Name] {
-			l.Trees = append(l.Trees, locate(dir))
-		}
+		l.Trees = append(l.Trees, lists.Map(places[t.Name], locate)...)
 		moves := move != nil && move.Tree.Name == t.Name
 		if t.Hooks.Switch == "" && (t.Standby != "" || moves && move.Link == "") {
 			l.addSwitched(cmp.Or(t.Link, t.Path))

@@ -42,7 +42,10 @@ func CheckRun(ctx context.Context, o Options) error {
 	if f.newList && o.Join.Secret.IsZero() {
 		address, _, err := datadir.AddressToward(o.Config, "", node.Address, o.Members)
 		if f.newAddress = err == nil && address != node.Address; f.newAddress {
-			ids := clustersAt(ctx, spellings(ctx, o.Members))
+			ids := await.All(spellings(ctx, o.Members), func(address string) string {
+				id, _ := transport.ClusterAt(ctx, address) // "" where no cluster answers
+				return id
+			})
 			f.onlyOthers = cmp.Or(ids...) != "" && !slices.Contains(ids, node.Cluster)
 		}
 	}
@@ -82,11 +85,3 @@ func (f cloneFacts) refusal(o Options, own string) error {
 const cloneAdvice = "This machine seems to be a clone, so it does not connect.\n" +
 	"For another cluster, remove %[1]s and the .gatesync directory in each tree, and run `gatesync up`. The trees keep their files.\n" +
 	"To stay in cluster %[2]s, start once with the former list"
-
-// clustersAt returns the id of the cluster at each address, or "" where none answers.
-func clustersAt(ctx context.Context, addresses []string) []string {
-	return await.All(addresses, func(address string) string {
-		id, _ := transport.ClusterAt(ctx, address) // "" after an error
-		return id
-	})
-}

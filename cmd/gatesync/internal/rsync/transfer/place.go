@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -96,10 +97,7 @@ func (r *receiver) withoutAwaiting(extras []*extra, added []*item) []*extra {
 }
 
 func (r *receiver) delete(extras []*extra) {
-	var leaving []*existing
-	for _, x := range extras {
-		leaving = append(leaving, x.existing)
-	}
+	leaving := lists.Map(extras, func(x *extra) *existing { return x.existing })
 	isNewBackup := func(old *existing) bool { return r.backups[old.Path] }
 	leaving = slices.DeleteFunc(leaving, isNewBackup)
 	r.save(leaving, true)
