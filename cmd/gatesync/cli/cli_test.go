@@ -172,7 +172,8 @@ func TestUsageErrors(t *testing.T) {
 		{[]string{"conflicts", "drop"}, "or use --all"},
 		{[]string{"approve", "../passwd"}, "relative to the tree's root"},
 		{[]string{"wait", "--timeout", "soon"}, `--timeout: "soon" is no duration: write it like 90s`},
-		{[]string{"wait", "--timeout", "-5s"}, "--timeout -5s: it must not be negative"},
+		{[]string{"wait", "--timeout", "-5s"}, `--timeout: "-5s" must not be negative`},
+		{[]string{"leave", "--timeout", "0s"}, `--timeout: "0s" must be positive`},
 		{[]string{"resync", "--from", "https://host"}, `--from: "https://host" is no HOST:PORT`},
 	} {
 		r := run(t, append(c.args, "--data-dir", filepath.Join(dir, "data"))...)

@@ -32,16 +32,13 @@ func (o *commitFlags) forLog(cmd *cobra.Command, timeoutUsage string) {
 	fl := cmd.Flags()
 	fl.StringVarP(&o.Message, "message", "m", "", "message to record in the log")
 	fl.StringVar(&o.Author, "author", "", "author to record in the log (default: the login name)")
-	durationVar(fl, &o.Timeout, "timeout", timeoutUsage)
+	boundedVar(fl, &o.Timeout, time.Nanosecond, "timeout", timeoutUsage)
 	cmd.PreRunE = o.check
 }
 
 func (o *commitFlags) check(cmd *cobra.Command, _ []string) error {
-	switch {
-	case o.Wait != "none" && o.Wait != "live" && o.Wait != "all":
+	if o.Wait != "none" && o.Wait != "live" && o.Wait != "all" {
 		return usage(cmd, fmt.Errorf("--wait %q: use live, all or none", o.Wait))
-	case o.Timeout <= 0:
-		return usage(cmd, fmt.Errorf("--timeout %s: it must be greater than zero", o.Timeout))
 	}
 	return nil
 }

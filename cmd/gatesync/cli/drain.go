@@ -40,7 +40,7 @@ needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
   gatesync drain --undo
   gatesync drain --node gw2 --stay`,
 	}
-	durationVar(cmd.Flags(), &delay, "for", "time for load balancers to react before the daemon stops")
+	boundedVar(cmd.Flags(), &delay, 0, "for", "time for load balancers to react before the daemon stops")
 	cmd.Flags().BoolVar(&stay, "stay", false, "do not stop the daemon")
 	cmd.Flags().BoolVar(&undo, "undo", false, "end the drain")
 	on.flags(cmd)
@@ -48,9 +48,6 @@ needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
 	cmd.MarkFlagsMutuallyExclusive("for", "stay")
 	cmd.MarkFlagsMutuallyExclusive("for", "undo")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if delay < 0 {
-			return usage(cmd, errors.New("--for must not be negative"))
-		}
 		if on.all && !stay && !undo {
 			return usage(cmd, errors.New("--all needs --stay or --undo, because it would stop every daemon; stop one at a time with --node"))
 		}

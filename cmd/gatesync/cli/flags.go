@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"math"
 	"reflect"
 	"regexp"
 	"strconv"
@@ -37,8 +38,16 @@ func (f typedFlag[T]) Type() string { return f.kind }
 
 // durationVar adds a duration flag. Its default is the current value of to.
 func durationVar(fl *pflag.FlagSet, to *time.Duration, name, usage string) {
+	boundedVar(fl, to, math.MinInt64, name, usage)
+}
+
+// boundedVar is durationVar for a duration that must not be shorter than least.
+func boundedVar(fl *pflag.FlagSet, to *time.Duration, least time.Duration, name, usage string) {
 	fl.Var(typedFlag[time.Duration]{to, "duration", func(s string) (time.Duration, error) {
 		d, err := config.ParseDuration(s)
+		if err == nil && d.Std() < least {
+			err = &config.ValueError{Value: s, Reason: map[bool]string{true: "must be positive", false: "must not be negative"}[least > 0]}
+		}
 		return d.Std(), err
 	}}, name, usage)
 }

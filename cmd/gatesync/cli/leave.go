@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -28,11 +27,8 @@ For machines that never return, the setting "leave_on_stop" does the same on SIG
 		Example: "  gatesync leave",
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "leave even if some changes are held or cannot be committed")
-	durationVar(cmd.Flags(), &timeout, "timeout", "give up after this time, and stay a member")
+	boundedVar(cmd.Flags(), &timeout, time.Nanosecond, "timeout", "give up after this time, and stay a member")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if timeout <= 0 {
-			return usage(cmd, errors.New("--timeout must be more than 0"))
-		}
 		res, err := a.ask().Leave(cmd.Context(), &pb.LeaveRequest{Force: force, TimeoutNs: int64(timeout)})
 		if err != nil {
 			return err

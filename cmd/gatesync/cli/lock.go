@@ -43,17 +43,14 @@ for some seconds beside the next holder.`,
 			return nil
 		},
 	}
-	durationVar(cmd.Flags(), &o.Timeout, "timeout", "how long to wait for the lock; 0 means no limit")
+	boundedVar(cmd.Flags(), &o.Timeout, 0, "timeout", "how long to wait for the lock; 0 means no limit")
 	cmd.Flags().BoolVar(&o.Skip, "skip-if-taken", false, "exit with 0 and do not run the command if another run holds the lock")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if o.Name = args[0]; o.Timeout < 0 {
-			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", o.Timeout))
-		}
 		command := client.Command{Args: args[1:], Environ: a.Environ, Stdin: a.Stdin, Stdout: unescaped(a.Stdout), Stderr: unescaped(a.Stderr)}
 		if a.json {
 			command.Stdout = command.Stderr
 		}
-		o.DataDir = a.dataDir
+		o.Name, o.DataDir = args[0], a.dataDir
 		a.awaitSocket(cmd.Context(), o.Timeout)
 		err := a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return a.client(c).Locked(cmd.Context(), command, o) })
 		skipped := errors.Is(err, client.ErrLockTaken)

@@ -46,7 +46,7 @@ is exchanged with a link. A mount point needs the tree's hooks.switch.
 	cmd.Flags().StringVar(&req.Link, "link", "", "`PATH` of the symbolic link through which the gateway reads the tree")
 	cmd.Flags().BoolVar(&req.Back, "back", false, "return to the directory that the tree has left last, as from the standby copy")
 	cmd.Flags().BoolVar(&req.DryRun, "dry-run", false, "say what would happen, and change nothing")
-	durationVar(cmd.Flags(), &timeout, "timeout", "give up after this time")
+	boundedVar(cmd.Flags(), &timeout, time.Nanosecond, "timeout", "give up after this time")
 	on.nodeFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		switch {
@@ -54,8 +54,6 @@ is exchanged with a link. A mount point needs the tree's hooks.switch.
 			return usage(cmd, errors.New("expected either DIR or --back"))
 		case !a.isHere(on) && (!req.Back || req.Link != ""):
 			return usage(cmd, errors.New("--node takes only --back: to name a directory or a link, run the command on that node"))
-		case timeout <= 0:
-			return usage(cmd, errors.New("--timeout must be more than 0"))
 		case !req.Back:
 			req.Dir, err = config.TypedPath(args[0])
 		}

@@ -56,17 +56,11 @@ then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list what differs")
 	addressVar(cmd.Flags(), &from, "from", "HOST[:PORT] of a member to ask first (without a daemon)")
 	cmd.Flags().StringArrayVar(&trees, "tree", nil, "only this tree (repeatable)")
-	durationVar(cmd.Flags(), &timeout, "timeout", "time limit for the whole command; 0 means no limit")
+	boundedVar(cmd.Flags(), &timeout, 0, "timeout", "time limit for the whole command; 0 means no limit")
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print nothing when all is well")
-	durationVar(cmd.Flags(), &turn, "wait", "wait for an overlapping run, at most this long; 0 means no limit")
+	boundedVar(cmd.Flags(), &turn, 0, "wait", "wait for an overlapping run, at most this long; 0 means no limit")
 	cmd.Flags().Lookup("wait").NoOptDefVal = "0s"
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if timeout < 0 {
-			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", timeout))
-		}
-		if turn < 0 {
-			return usage(cmd, fmt.Errorf("--wait=%s: it must not be negative; 0 means no limit", turn))
-		}
 		visit := node.VisitOptions{ReadOnly: dryRun, From: from, Repeatable: !dryRun}
 		use := nodeUse{VisitOptions: visit, turnTimeout: turn, useService: !dryRun, quiet: quiet}
 		if use.trees = trees; !cmd.Flags().Changed("wait") {

@@ -67,13 +67,10 @@ The exit code is 1 if a gateway does not run the revision, 4 if a change is held
 	countVar(cmd.Flags(), &revision, "revision", "revision to wait for (default: the newest)")
 	cmd.Flags().BoolVar(&targets, "targets", false, "also wait for all targets")
 	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")
-	durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait; 0 means no limit")
+	boundedVar(cmd.Flags(), &timeout, 0, "timeout", "how long to wait; 0 means no limit")
 	cmd.RunE = func(cmd *cobra.Command, paths []string) error {
 		if len(paths) > 0 && revision > 0 {
 			return usage(cmd, errors.New("name paths or --revision, not both"))
-		}
-		if timeout < 0 {
-			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", timeout))
 		}
 		req := &pb.WaitRequest{Revision: revision, TimeoutNs: int64(timeout), Targets: targets, BegunNs: time.Now().UnixNano(), Recheck: true}
 		res, err := a.awaitAnswer(cmd.Context(), req, tree, paths)
