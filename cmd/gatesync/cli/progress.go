@@ -178,7 +178,7 @@ func (a *app) syncProgress() func(...status.MemberStatus) bool {
 		}
 		advanced := line != "" && slowest.Done != done
 		if isTerminal(a.Stderr) && line != shown {
-			fmt.Fprintf(unescaped(a.Stderr), "\x1b[K%.*s\r", screenWidth-1, line)
+			fmt.Fprintf(unescaped(a.Stderr), "\x1b[K\x1b[?7l%.*s\x1b[?7h\r", screenWidth-1, line) // a narrow terminal must not wrap it
 		} else if advanced {
 			fmt.Fprintln(a.textErr(), line)
 		}

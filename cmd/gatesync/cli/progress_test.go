@@ -12,7 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/node/content"
+	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/work"
 )
 
 // terminal returns a terminal, and what was written to it once it is closed.
@@ -119,5 +122,14 @@ func TestPushProgressInLines(t *testing.T) {
 		if got := out.String(); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
+	}
+}
+
+func TestTheLineOfASyncDoesNotWrap(t *testing.T) {
+	tty, text := terminal(t)
+	show := (&app{Program: Program{Stderr: tty}}).syncProgress()
+	show(status.MemberStatus{Name: "gw2", Alive: true, Work: []work.Status{{What: content.Fetching}}})
+	if got := text(); !strings.Contains(got, "\x1b[?7lgw2: fetch") || !strings.HasSuffix(got, "\x1b[?7h\r") {
+		t.Errorf("%q", got)
 	}
 }

@@ -181,7 +181,7 @@ A tree with saved copies is refused, because the node would not keep their conte
 		name := args[0]
 		remove := func() error { return config.RemoveTree(a.dataDir, name) }
 		if cfg, err := a.load(nil); err == nil && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Name == name }) {
-			fmt.Fprintf(a.textErr(), "gatesync.yaml has no tree %q\n", name)
+			fmt.Fprintf(a.textErr(), "gatesync.yaml has no tree %q; to end a tree that no member has, add it here and remove it\n", name)
 			remove = func() error { return nil } // the daemon may still have it
 		}
 		if !force {

@@ -110,7 +110,8 @@ the file. The others wait for that file, and all keep its token valid.`,
 			fmt.Fprintln(a.Stderr, "stopped before this node became a member")
 			return nil
 		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-			return fmt.Errorf("the set-up has not ended within --timeout %s; the same command continues it: %w", f.timeout, err)
+			said := fmt.Sprintf("the set-up has not ended within --timeout %s; the same command continues it: %v", f.timeout, err)
+			return &advisedError{strings.TrimSuffix(said, ": "+context.DeadlineExceeded.Error()), err}
 		case err != nil:
 			return err
 		}

@@ -32,8 +32,9 @@ type Change struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 	// Tree is set if the node lacks the whole tree. Key is then its path.
-	Tree *config.Tree `json:"-"`
-	flag string       // that asks for it; "" if it is due even when no flag has changed
+	Tree    *config.Tree `json:"-"`
+	flag    string       // that asks for it; "" if it is due even when no flag has changed
+	written string       // replaces To in the settings file, if it is set
 }
 
 func (c Change) String() string { return fmt.Sprintf("%s: %q -> %q", c.Key, c.From, c.To) }
@@ -178,7 +179,7 @@ func treeChanges(have, want config.Tree) (all []Change) {
 			c := Change{Key: "trees." + want.Name + "." + key, To: fmt.Sprint(typed)}
 			if c.flag = c.Key + "=" + c.To; key == "ignore" {
 				patterns, _ := json.Marshal(merged.Ignore) // a pattern may have a comma
-				c.To = string(patterns)
+				c.To, c.written = strings.Join(merged.Ignore, ", "), string(patterns)
 			}
 			all = append(all, c)
 		}
@@ -189,5 +190,6 @@ func treeChanges(have, want config.Tree) (all []Change) {
 // Write makes all changes in the settings file, or none. A dry run only checks the result.
 func Write(dataDir string, changes []Change, dryRun bool) error {
 	added := lists.Map(lists.Filter(changes, func(c Change) bool { return c.Tree != nil }), func(c Change) config.Tree { return *c.Tree })
-	return config.Edit(dataDir, added, lists.Map(changes, func(c Change) [2]string { return [2]string{c.Key, c.To} }), dryRun)
+	pairs := lists.Map(changes, func(c Change) [2]string { return [2]string{c.Key, cmp.Or(c.written, c.To)} })
+	return config.Edit(dataDir, added, pairs, dryRun)
 }
