@@ -240,7 +240,9 @@ func writeTrees(w io.Writer, s status.Status) {
 	}), "PATH")
 	for _, t := range s.Trees {
 		for _, line := range []string{locationLine(t), diagnosis.Operation(t), diagnosis.Gateway(t), diagnosis.Standby(t), directionLine(t)} {
-			printOptional(w, t.Name+": %s\n", line)
+			if line != "" {
+				fmt.Fprintf(w, "%s: %s\n", t.Name, line)
+			}
 		}
 	}
 }

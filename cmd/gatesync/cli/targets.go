@@ -146,7 +146,9 @@ func (a *app) listTargets(cmd *cobra.Command, _ []string) error {
 		}
 		writeTargets(a.textOut(), s.Targets, time.Now())
 		for _, t := range s.Targets {
-			printOptional(a.textOut(), t.Name+": %s\n", t.Error)
+			if t.Error != "" {
+				fmt.Fprintf(a.textOut(), "%s: %s\n", t.Name, t.Error)
+			}
 		}
 		return a.printFacts(s.Targets)
 	})
