@@ -30,7 +30,8 @@ func (a Address) Key() string {
 	case a.IsSSH():
 		return a.URL()
 	case a.Dir != "":
-		return realPath(a.Dir)
+		dir, _ := filepath.Abs(a.Dir) // the route reports a failure
+		return realPath(dir)
 	}
 	return a.Listener
 }
