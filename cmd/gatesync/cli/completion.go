@@ -52,7 +52,7 @@ func (a *app) offerValues(cmd *cobra.Command) {
 // completion offers one kind of value, anywhere or only as the first argument.
 func (a *app) completion(kind string, anywhere bool) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-		if len(args) > 0 && !anywhere {
+		if len(args) > 0 && !anywhere || strings.HasPrefix(typed, "/") { // the shell completes files
 			return nil, cobra.ShellCompDirectiveDefault
 		}
 		unfit := func(value string) bool { return !strings.HasPrefix(value, typed) || strings.Contains(value, "\n") }
