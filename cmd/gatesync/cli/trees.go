@@ -180,9 +180,15 @@ A tree with saved copies is refused, because the node would not keep their conte
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]
 		remove := func() error { return config.RemoveTree(a.dataDir, name) }
-		if cfg, err := a.load(nil); err == nil && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Name == name }) {
+		lacks := func(cfg config.Config, err error) bool {
+			return err == nil && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Name == name })
+		}
+		if lacks(a.load(nil)) {
 			fmt.Fprintf(a.textErr(), "gatesync.yaml has no tree %q; to end a tree that no member has, add it here and remove it\n", name)
-			remove = func() error { return nil } // the daemon may still have it
+			if lacks(a.configInForce(cmd.Context())) { // a reload could remove another tree
+				return a.showEditedTree(cmd.Context(), name, false)
+			}
+			remove = func() error { return nil }
 		}
 		if !force {
 			if err := a.checkNoConflicts(cmd.Context(), name); err != nil {

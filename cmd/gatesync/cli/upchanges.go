@@ -123,14 +123,15 @@ func (a *app) compareFlags(cmd *cobra.Command, f *upFlags, cfg config.Config, la
 		f.changes = append(f.changes, up.Change{Key: "seeds", From: strings.Join(cfg.Seeds, ","), To: seeds["seeds"]})
 	}
 	node, _ := d.ReadNode() // a template has none
+	unknown := attended && last == nil
 	switch {
 	case f.prepared:
 		return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, cfg.Trees)
-	case attended && last == nil && len(left) > 0:
+	case unknown && len(left) > 0:
 		return errors.New("an earlier release has set up this node, so either value may be the newer one: change the setting, or the flag")
-	case last.HasNew("witness") && f.witness && len(cfg.Trees) > 0:
+	case (unknown || last.HasNew("witness")) && f.witness && len(cfg.Trees) > 0:
 		return errors.New("--witness: this node has trees; remove them with `gatesync trees remove`, or omit the flag")
-	case last.HasNew("observer") && f.observer && !node.Follower:
+	case (unknown || last.HasNew("observer")) && f.observer && !node.Follower:
 		return fmt.Errorf("--observer: this node takes part in Raft; run `gatesync demote %s --observer`, or omit the flag", cfg.Name)
 	}
 	running, _ := a.configInForce(cmd.Context()) // otherwise no port counts as its own
