@@ -63,6 +63,9 @@ func newDemo(o Options) (*demo, error) {
 		}
 		n := &node{name: name, data: filepath.Join(dir, name, "data"), tree: filepath.Join(dir, name, "tree"), port: port}
 		d.nodes = append(d.nodes, n)
+		if err := os.MkdirAll(n.tree, 0o755); err != nil {
+			return nil, errors.Join(err, d.cleanUp())
+		}
 	}
 	return d, nil
 }
