@@ -108,9 +108,13 @@ func (a *app) editNode(ctx context.Context, dryRun bool, fn nodeFunc) error {
 // withNode calls withDaemon if a daemon runs or is starting. Otherwise it runs the node in this
 // process, and calls without. A repeatable command asks a daemon again after its restart.
 func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nodeFunc) error {
+	patience := restartTimeout
+	if config.HasService(a.dataDir) { // systemd pauses before a restart, and a busy machine starts slowly
+		patience = 2 * serviceStartTimeout
+	}
 	askDaemon := func() error {
 		err := a.runningNode(ctx, withDaemon)
-		for end := time.Now().Add(restartTimeout); use.Repeatable && time.Now().Before(end) && mayRestart(err); {
+		for end := time.Now().Add(patience); use.Repeatable && time.Now().Before(end) && mayRestart(err); {
 			if wait.For(ctx, time.Second) != nil {
 				break
 			}
