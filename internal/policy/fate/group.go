@@ -56,7 +56,11 @@ func groupsOf(back []manifest.Change, before, commits []manifest.Commit) (all []
 	}
 	for _, c := range before {
 		for _, ch := range c.Changes {
-			if g := byRoot[ch.Path]; g != nil && time.Duration(g.commits[0].Time-c.Time) < BusyPeriod {
+			switch g := byRoot[ch.Path]; {
+			case g == nil || time.Duration(g.commits[0].Time-c.Time) >= BusyPeriod:
+			case c.TakesBack != 0 && c.FailedOn == "": // neither Regroup nor its retry is a write
+				g.earlier--
+			default:
 				g.earlier++
 			}
 		}
