@@ -93,7 +93,7 @@ func (p *Planner) yields(now time.Time, t *Tree, plan *Plan) Wait {
 // awaitsTakeBack reports whether the disk may still have a change that has failed.
 func (p *Planner) awaitsTakeBack(t *Tree) bool {
 	return t.Log.Rollout != nil && t.Log.Rollout.State == manifest.RolloutReturning ||
-		slices.ContainsFunc(t.commitsIn(t.Disk.Revision, t.Log.ReleasedTo(p.Self)), isTakeBack)
+		slices.ContainsFunc(t.commitsIn(t.Disk.Revision, t.Log.Revision), isTakeBack) // also while the disk stays behind it
 }
 
 // nextPass returns the revision with which this gateway has proved healthy for all others, or 0.
