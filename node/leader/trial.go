@@ -32,6 +32,7 @@ type trial struct {
 	wellSince     time.Time // since when all gateways with the newest revision are healthy
 	troubledSince time.Time // since when the gateway that goes first cannot vouch for the change
 	delayedSince  time.Time // since when its reload waits for an unfinished edit
+	aloneAt       time.Time // when this node last heard none of several other gateways
 
 	grace      time.Duration // for the present kind of trouble
 	graceSince time.Time
@@ -104,7 +105,10 @@ func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways [
 	gateways = slices.DeleteFunc(gateways, t.stranded)
 	seen, timeout := map[string]gatewayObservation{}, lostTimeout(r)
 	if r.Rules.AuthorFirst && len(gateways) > 2 && len(lists.Filter(gateways, func(g Gateway) bool { return g.Alive })) == 1 {
-		timeout = time.Minute // the only voter of a pair still leads when it is the one that is cut off
+		t.aloneAt = now // the only voter of a pair still leads when it is the one that is cut off
+	}
+	if now.Sub(t.aloneAt) < timeout { // the others return one by one
+		timeout = time.Minute
 	}
 	for i, g := range gateways {
 		if r.UpTo(g.ID) <= r.Base {
