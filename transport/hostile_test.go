@@ -352,10 +352,10 @@ func TestConnectionsOfOneMemberAreFew(t *testing.T) {
 	if _, err := first.Read(make([]byte, 1)); err == nil || isTimeout(err) {
 		t.Errorf("the first connection was not pushed out: %v", err)
 	}
-	calling, rafting := len(s.admitted("n-2", protoGRPC)), len(s.admitted("n-2", protoRaft))
-	if calling > maxCalling || rafting > maxRafting || calling == 0 {
-		t.Errorf("%d for calls and %d for Raft are open", calling, rafting)
-	}
+	poll.Until(t, "the older connections are closed", func() bool { // a dial returns before the server has done that
+		calling, rafting := len(s.admitted("n-2", protoGRPC)), len(s.admitted("n-2", protoRaft))
+		return calling > 0 && calling <= maxCalling && rafting <= maxRafting
+	})
 	if _, err := hello(t, s3, "n-1"); err != nil {
 		t.Errorf("another member: %v", err)
 	}
