@@ -2,10 +2,12 @@ package target_test
 
 import (
 	"maps"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -35,6 +37,24 @@ func TestPromise_NoSurpriseDelete_TargetKeepsTheFilesOfAnEndedTree(t *testing.T)
 		expect(1, map[string]string{"x": "1", "y": "2"})
 		w.m.commit("server", "x", "")
 		expect(1, map[string]string{"y": "2"})
+	})
+}
+
+func (*clusterModel) Ended(name, _ string) bool { return name == "ended" }
+
+func TestTargetWithAnUnknownTreeIsNotCurrent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newUpkeepFixture(t, "server")
+		defer w.end()
+		w.receiver("a:1", "server")
+		a := newTarget(t, "a", 1)
+		a.Trees = []string{"mistyped", "server"}
+		w.m.commit("server", "x", "1")
+		w.m.setTargets(a)
+		time.Sleep(time.Minute)
+		if s := w.up.States()[0]; s.State != target.StateRefused || !strings.Contains(s.Error, `no tree "mistyped"`) {
+			t.Errorf("the target is %s: %s", s.State, s.Error)
+		}
 	})
 }
 

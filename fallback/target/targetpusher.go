@@ -108,13 +108,15 @@ func (k *targetPusher) run() {
 	}
 }
 
-// trees returns the names of the pushed trees that the cluster has. If it has none of them, it returns all for the error.
+// trees returns the names of the pushed trees that have not ended. If all have, it returns them for the error.
 func (k *targetPusher) trees() []string {
 	all := lists.Map(k.u.cfg.Log.Trees(), func(t machine.TreeInfo) string { return t.Name })
 	if len(k.target.Trees) == 0 {
 		return all
 	}
-	if left := lists.Filter(k.target.Trees, func(name string) bool { return slices.Contains(all, name) }); len(left) > 0 {
+	log, ok := k.u.cfg.Log.(interface{ Ended(name, id string) bool })
+	pushed := func(name string) bool { return !ok || slices.Contains(all, name) || !log.Ended(name, "") }
+	if left := lists.Filter(k.target.Trees, pushed); len(left) > 0 {
 		return left
 	}
 	return k.target.Trees
