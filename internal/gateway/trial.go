@@ -138,7 +138,7 @@ func (t *Tree) Passing() bool { return t.passing }
 // edit. A single commit does not show the leader which of its files a program keeps writing.
 func (p *Planner) AwaitsNextEdit(now time.Time, t *Tree) bool {
 	return p.goesAlone(t) && t.Disk.Unfinished && t.Tracker.record.Failure.Lasts() && now.Sub(t.trialBegan) < nextEditTimeout &&
-		len(lists.Filter(t.commitsIn(t.Log.Rollout.Base, t.Log.Revision), p.isOwnEdit)) == 1
+		lists.Count(t.commitsIn(t.Log.Rollout.Base, t.Log.Revision), p.isOwnEdit) == 1
 }
 
 // BlamesOther reports whether the failure of a change on trial is not reported yet, because another tree is judged first.

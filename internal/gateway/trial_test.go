@@ -31,6 +31,10 @@ func TestGatewayYieldsUntilItsDiskHasTheTakeBack(t *testing.T) {
 	if main.movedAt = now; !p.yields(now, main, &Plan{}).Lasts() {
 		t.Error("the gateway loads the change that has failed on another")
 	}
+	main.Log.Rollout = &manifest.Rollout{Base: 9, Newest: 10, Staying: []manifest.ReleasedNode{{Node: "me", UpTo: 8}}}
+	if !p.yields(now, main, &Plan{}).Lasts() {
+		t.Error("the gateway loads that change while its disk stays behind the take-back")
+	}
 	main.Since = func(manifest.Revision) ([]manifest.Commit, bool) { return nil, true }
 	if main.Disk.Revision = 9; p.yields(now, main, &Plan{}).Lasts() {
 		t.Error("the gateway does not load the take-back")

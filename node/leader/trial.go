@@ -104,7 +104,7 @@ func (t *trial) proven(r manifest.Rollout) manifest.Revision {
 func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways []Gateway, since, now time.Time) []Gateway {
 	gateways = slices.DeleteFunc(gateways, t.stranded)
 	seen, timeout := map[string]gatewayObservation{}, lostTimeout(r)
-	if r.Rules.AuthorFirst && len(gateways) > 2 && len(lists.Filter(gateways, func(g Gateway) bool { return g.Alive })) == 1 {
+	if r.Rules.AuthorFirst && len(gateways) > 2 && lists.Count(gateways, func(g Gateway) bool { return g.Alive }) == 1 {
 		t.aloneAt = now // the only voter of a pair still leads when it is the one that is cut off
 	}
 	if now.Sub(t.aloneAt) < timeout { // the others return one by one
