@@ -16,14 +16,13 @@ import (
 	"unicode/utf8"
 
 	"google.golang.org/grpc"
+
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 const (
 	// The limits of a join secret's length, in characters.
 	minSecret, maxSecret = 20, 1024
-	// secretRounds is the cost of deriving the keys of a secret, and so of each guess.
-	// It is part of the protocol.
-	secretRounds = 600_000
 	// bindingLabel names the keying material that both ends export from a TLS session.
 	bindingLabel = "EXPORTER-gatesync-join-secret"
 )
@@ -85,7 +84,7 @@ func (s Secret) derive(clusterID string) (ed25519.PrivateKey, SecretVerifier, er
 	}
 	master := s.last.Load()
 	if master == nil || master.clusterID != clusterID {
-		key, err := pbkdf2.Key(sha256.New, *s.text, []byte("gatesync join secret "+clusterID), secretRounds, sha256.Size)
+		key, err := pbkdf2.Key(sha256.New, *s.text, []byte("gatesync join secret "+clusterID), platform.SecretRounds, sha256.Size)
 		if err != nil {
 			return nil, SecretVerifier{}, err
 		}

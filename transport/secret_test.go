@@ -93,3 +93,14 @@ func TestProofsOfTheSecretAreBoundToTheSession(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretGivesTheKeyOfTheReleases(t *testing.T) {
+	const want = "d5b8378bad0fb7b510ee30fae667b476c0862e38a70c2f2f3403ee835f0db718" // from Python's hashlib, with 600,000 rounds
+	s, err := ParseSecret("a secret of twenty characters")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if v, err := s.Verifier("c-1"); err != nil || fmt.Sprintf("%x", v.MemberKey) != want {
+		t.Errorf("the member's key is %x: %v", v.MemberKey, err)
+	}
+}

@@ -47,3 +47,6 @@ func (h Host) BootID() string {
 	}
 	return strings.TrimSpace(string(b))
 }
+
+// SecretRounds is the cost of each guess of a join secret. It is part of the protocol, so only the virtual cluster may lower it.
+var SecretRounds = 600_000

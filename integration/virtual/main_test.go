@@ -1,0 +1,12 @@
+package virtual
+
+import (
+	"testing"
+
+	"github.com/gatesync/gatesync/internal/platform"
+)
+
+func TestMain(m *testing.M) {
+	platform.SecretRounds = 1 // the real cost takes a third of a seed's processor time, and no virtual time
+	m.Run()
+}
