@@ -66,10 +66,7 @@ func Examine(f Facts) []Check {
 
 // Count counts the findings of one severity.
 func Count(checks []Check, of Severity) (n int) {
-	for _, c := range checks {
-		n += lists.Count(c.Findings, func(f Finding) bool { return f.Severity == of })
-	}
-	return n
+	return lists.Sum(checks, func(c Check) int { return lists.Count(c.Findings, func(f Finding) bool { return f.Severity == of }) })
 }
 
 // checkBuilder collects the findings of one check.

@@ -20,6 +20,7 @@ import (
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -161,7 +162,7 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 	}
 	for _, t := range r.cfg.Trees {
 		t = withPushersRules(t, &hello)
-		ignore := patternBytes(slices.Concat(t.Ignore, manifest.OwnPatterns())) // an older pusher would send such files
+		ignore := lists.Bytes(slices.Concat(t.Ignore, manifest.OwnPatterns())) // an older pusher would send such files
 		welcome.Trees = append(welcome.Trees, &pb.PushTarget{Name: t.Name, Preset: t.Preset, ModeMask: modeMask(t), Ignore: ignore})
 	}
 	if err := l.send(frameWelcome, welcome); err != nil {

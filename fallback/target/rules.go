@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -68,14 +69,7 @@ func presetPatterns(preset string) []string {
 func offeredRules(o Options, of func(tree string) cluster.Rules) (all []*pb.PushTarget) {
 	for _, tree := range o.Trees {
 		r := of(tree)
-		all = append(all, &pb.PushTarget{Name: cmp.Or(o.To, tree), Preset: r.Preset, Ignore: patternBytes(r.Ignore)})
-	}
-	return all
-}
-
-func patternBytes(patterns []string) (all [][]byte) {
-	for _, pattern := range patterns {
-		all = append(all, []byte(pattern))
+		all = append(all, &pb.PushTarget{Name: cmp.Or(o.To, tree), Preset: r.Preset, Ignore: lists.Bytes(r.Ignore)})
 	}
 	return all
 }

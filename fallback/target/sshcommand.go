@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // SSHWords splits an ssh command with its options into words. Quotes and backslashes work as in a shell.
@@ -70,11 +71,7 @@ func remoteCommand(program string, args []string) string {
 }
 
 func quoteAll(words []string, quote func(string) string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = quote(w)
-	}
-	return strings.Join(quoted, " ")
+	return strings.Join(lists.Map(words, quote), " ")
 }
 
 // TreeWithRules is Tree with the rules of a push. It leaves them out if `receive --tree` cannot express

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -97,9 +98,6 @@ var (
 	readOnlyError = regexp.MustCompile(`(\w+)\(\) (?:"|to unix:)(/[^"\n]*?)"? failed \(30: `)
 )
 
-func findWrites(pattern *regexp.Regexp, text string) (writes []write) {
-	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
-		writes = append(writes, write{match[1], filepath.Clean(match[2])})
-	}
-	return writes
+func findWrites(pattern *regexp.Regexp, text string) []write {
+	return lists.Map(pattern.FindAllStringSubmatch(text, -1), func(m []string) write { return write{m[1], filepath.Clean(m[2])} })
 }

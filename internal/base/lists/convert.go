@@ -40,3 +40,6 @@ func AppendNew[T comparable](list []T, items ...T) []T {
 	}
 	return list
 }
+
+// Bytes converts texts for a message field that may have invalid UTF-8.
+func Bytes[S ~string](texts []S) [][]byte { return Map(texts, func(s S) []byte { return []byte(s) }) }

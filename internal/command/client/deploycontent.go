@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/manifest"
@@ -51,7 +52,7 @@ func (c Client) AwaitContent(
 func (c Client) requireContent(ctx context.Context, tree string, content deploy.Content) (manifest.Revision, error) {
 	req := &pb.ReadTreeRequest{Tree: tree, Linearizable: true}
 	if len(content) <= maxNamedPaths {
-		req.Paths = pathBytes(slices.Collect(maps.Keys(content)))
+		req.Paths = lists.Bytes(slices.Collect(maps.Keys(content)))
 	}
 	now, err := c.read(ctx, req)
 	if err != nil {

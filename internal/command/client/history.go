@@ -36,7 +36,7 @@ func (c Client) Find(ctx context.Context, tree string, paths []string, at histor
 	if err != nil {
 		return Location{}, err
 	}
-	req := &pb.LocateRequest{Tree: tree, Paths: pathBytes(paths), Revision: uint64(at.Revision)}
+	req := &pb.LocateRequest{Tree: tree, Paths: lists.Bytes(paths), Revision: uint64(at.Revision)}
 	if !at.Time.IsZero() {
 		req.TimeNs = at.Time.UnixNano()
 	}
@@ -68,7 +68,7 @@ func (c Client) FindTree(ctx context.Context, tree string, paths []string, at hi
 
 // View reads a tree as of a revision, or only what exists at and below the paths.
 func (c Client) View(ctx context.Context, tree string, rev manifest.Revision, paths []manifest.Path) (*manifest.Manifest, error) {
-	return c.read(ctx, &pb.ReadTreeRequest{Tree: tree, Revision: uint64(rev), Below: true, Paths: pathBytes(paths)})
+	return c.read(ctx, &pb.ReadTreeRequest{Tree: tree, Revision: uint64(rev), Below: true, Paths: lists.Bytes(paths)})
 }
 
 func (c Client) read(ctx context.Context, req *pb.ReadTreeRequest) (*manifest.Manifest, error) {
@@ -225,10 +225,6 @@ func (c Client) compareOne(ctx context.Context, ch manifest.Committed, gone map[
 }
 
 // pathBytes returns paths as a request has them.
-func pathBytes[P ~string](paths []P) [][]byte {
-	return lists.Map(paths, func(p P) []byte { return []byte(p) })
-}
-
 // listCommits returns what Commits reads, also if it fails in between.
 func (c Client) listCommits(ctx context.Context, req *pb.LogRequest) (all []manifest.Commit, err error) {
 	err = c.Commits(ctx, req, func(commit manifest.Commit) error {

@@ -75,7 +75,7 @@ func (c Client) History(ctx context.Context, q LogQuery, fn func(LogEntry) error
 func (c Client) readLog(ctx context.Context, q LogQuery, fn func(manifest.Commit) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	req := &pb.LogRequest{From: uint64(q.From), Limit: q.Limit, Tree: q.Tree, Paths: true, SinceNs: q.Since, Under: pathBytes(q.Paths)}
+	req := &pb.LogRequest{From: uint64(q.From), Limit: q.Limit, Tree: q.Tree, Paths: true, SinceNs: q.Since, Under: lists.Bytes(q.Paths)}
 	return c.Commits(ctx, req, fn)
 }
 

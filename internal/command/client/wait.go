@@ -15,6 +15,7 @@ import (
 	gproto "google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -127,7 +128,7 @@ func (c Client) LimitToPaths(ctx context.Context, req *pb.WaitRequest, tree stri
 	if err != nil {
 		return err
 	}
-	req.Tree, req.OnlyTree, req.Paths = in.Tree, true, pathBytes(in.Paths)
+	req.Tree, req.OnlyTree, req.Paths = in.Tree, true, lists.Bytes(in.Paths)
 	for _, p := range in.Paths {
 		known := slices.ContainsFunc(dirs, func(d treeDir) bool {
 			if d.name != in.Tree {

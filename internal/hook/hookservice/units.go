@@ -43,9 +43,8 @@ RemoveOnStop=yes
 TriggerLimitIntervalSec=0
 `
 
-const serviceUnit = header + `[Unit]
-Description=A check or a reload for gatesync
-CollectMode=inactive-or-failed
+// perConnection is what both services have, because a socket starts them.
+const perConnection = `CollectMode=inactive-or-failed
 
 [Service]
 ExecStart=%s
@@ -53,7 +52,11 @@ StandardInput=socket
 StandardOutput=journal
 LogLevelMax=notice
 SyslogLevel=warning
-# These checks run as the gateway's unit would run them. Each has a tree, a unit and a command.
+`
+
+const serviceUnit = header + `[Unit]
+Description=A check or a reload for gatesync
+` + perConnection + `# These checks run as the gateway's unit would run them. Each has a tree, a unit and a command.
 Environment=%s
 RuntimeDirectory=gatesync-hooks
 RuntimeDirectoryMode=0700
@@ -73,15 +76,7 @@ CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_CHOWN CAP_FOWNER CAP_FSETID
 
 const switchUnit = header + `[Unit]
 Description=A switch hook for gatesync
-CollectMode=inactive-or-failed
-
-[Service]
-ExecStart=%s
-StandardInput=socket
-StandardOutput=journal
-LogLevelMax=notice
-SyslogLevel=warning
-`
+` + perConnection
 
 const dropIn = header + `[Unit]
 Wants=%s
