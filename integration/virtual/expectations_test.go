@@ -36,6 +36,12 @@ func expectations() map[string]verb {
 			})
 		}},
 		"waits": {"TREE STAGE CAUSE [WITHIN]", (*session).waits},
+		"omits": {"TEXT", func(s *session, args []string) error {
+			if strings.Contains(s.output, args[0]) {
+				return fmt.Errorf("the last command of this line has printed %q", args[0])
+			}
+			return nil
+		}},
 		"says": {"TEXT", func(s *session, args []string) error {
 			if !strings.Contains(s.output, args[0]) && !strings.Contains(strings.Join(strings.Fields(s.output), " "), args[0]) {
 				return fmt.Errorf("the last command of this line has not printed %q", args[0])

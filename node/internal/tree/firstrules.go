@@ -2,11 +2,10 @@ package tree
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"maps"
 	"time"
-
-	"crypto/rand"
 
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
@@ -24,7 +23,10 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, pa
 	for {
 		first, present := rules.First(preset), rules.Find(n.Log.Rules().GetTrees(), f.Name)
 		maps.Copy(first, rules.FromProto(present.GetRules()))
-		if root != "" && (first[rules.RootAccess] == nil || f.ID != logformat.FirstTreeID(f.ID)) { // an ended tree had its own directory
+		if f.ID != logformat.FirstTreeID(f.ID) { // an ended tree had its own directory
+			delete(first, rules.RootAccess)
+		}
+		if root != "" && first[rules.RootAccess] == nil {
 			first[rules.RootAccess] = []string{root}
 		}
 		err := n.putRules(ctx, f.Name, first, present, f.ID) // the log applies an id once
