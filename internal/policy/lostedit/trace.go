@@ -64,19 +64,21 @@ func (c Command) AddTakenBack(edits map[manifest.Path]Edit, all []Change, tree s
 }
 
 // editedAfter reports whether a good edit has followed a take-back. A path that also changed during the failed trial
-// without being guilty, or several times right after it, does not count, because a program such as fail2ban may write it.
+// without being guilty, or several times in a short period, does not count, because a program such as fail2ban may write it.
 func (c Command) editedAfter(all []Change, back manifest.Commit) bool {
-	commits := map[[2]string]int{}
+	busy, times := map[[2]string]bool{}, map[[2]string][]int64{}
 	for _, ch := range all {
 		switch key, rev := [2]string{ch.Commit.Tree, string(ch.Path)}, ch.Commit.Revision; {
 		case ch.Commit.ID.Node != c.Node, rev < back.TakesBack, ch.Fate.State == fate.TakenBack:
 		case rev < back.Revision:
-			commits[key] = fate.BusyCommits
-		case ch.Fate.State == fate.Stands && (commits[key] == 0 || time.Duration(ch.Commit.Time-back.Time) < 2*fate.BusyPeriod):
-			commits[key]++
+			busy[key] = true
+		case ch.Fate.State == fate.Stands && !busy[key]:
+			old := func(at int64) bool { return time.Duration(ch.Commit.Time-at).Abs() >= 2*fate.BusyPeriod }
+			times[key] = append(slices.DeleteFunc(times[key], old), ch.Commit.Time)
+			busy[key] = len(times[key]) >= fate.BusyCommits
 		}
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Values(commits)), func(n int) bool { return n < fate.BusyCommits })
+	return slices.Contains(slices.Collect(maps.Values(busy)), false)
 }
 
 // Worst returns the worst state of some changes, and the newest revision that has tried one of them again, or 0.
