@@ -82,7 +82,7 @@ func (a *app) applyChanges(ctx context.Context, f *upFlags) error {
 		} else if f.service && slices.ContainsFunc(f.changes, func(c up.Change) bool { return inUnits(c.Key) }) {
 			fmt.Fprintln(a.textOut(), "the service would be restarted, unless it already has the rights for these trees and hooks")
 		}
-		next := map[bool]string{true: "run the command without --dry-run", false: "the node already has these settings"}[f.changed]
+		next := map[bool]string{true: "run the command without --dry-run", false: "a real run would keep the settings too"}[f.changed]
 		fmt.Fprintln(a.textOut(), "nothing was changed:", next)
 		return nil
 	case f.prepared:

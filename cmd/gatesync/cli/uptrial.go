@@ -91,9 +91,7 @@ func (a *app) daemonAnswers(ctx context.Context) bool {
 // warnOfUnreachable tries the addresses of --advertise and --health. It only warns, because NAT and a stopped gateway are valid.
 func (a *app) warnOfUnreachable(ctx context.Context, f *upFlags, advertised string) {
 	if config.IsURL(f.health) && !setup.AsksElsewhere(ctx, f.health) {
-		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-		defer cancel()
-		if err := setup.ProbeHTTP(ctx, f.health); err != nil {
+		if err := setup.AskHealth(ctx, f.health, 3*time.Second); err != nil {
 			fmt.Fprintf(a.Stderr, "warning: --health fails now, so this gateway counts as unhealthy: %s\n", redact.Passwords(err.Error()))
 		}
 	}

@@ -104,7 +104,7 @@ func TestTheTrialOutlastsARejoin(t *testing.T) {
 }
 
 func TestUpWarnsOfAddressesThatDoNotAnswer(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	server := httptest.NewServer(http.FileServer(http.Dir(t.TempDir())))
 	var said strings.Builder
 	var f upFlags
 	f.health = server.URL
@@ -112,6 +112,11 @@ func TestUpWarnsOfAddressesThatDoNotAnswer(t *testing.T) {
 	if a.warnOfUnreachable(t.Context(), &f, f.settings.Advertise); said.Len() > 0 {
 		t.Errorf("the URL answers: %s", &said)
 	}
+	f.health += "/mistyped"
+	if a.warnOfUnreachable(t.Context(), &f, f.settings.Advertise); !strings.Contains(said.String(), "answers 404") {
+		t.Errorf("the path is wrong: %s", &said)
+	}
+	said.Reset()
 	server.Close()
 	f.settings.Advertise = server.Listener.Addr().String()
 	a.warnOfUnreachable(t.Context(), &f, f.settings.Advertise)

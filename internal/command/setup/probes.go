@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/internal/platform"
@@ -23,6 +24,28 @@ import (
 
 // ProbeHTTP returns an error unless a URL of this machine answers with a status below 500.
 func ProbeHTTP(ctx context.Context, url string) error { return site{URL: url}.ask(ctx).err }
+
+// AskHealth asks the URL of a health hook. Any status below 400 is a success. A redirect is an answer, and is not followed.
+func AskHealth(ctx context.Context, url string, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	t := &http.Transport{DisableKeepAlives: true, DialContext: platform.From(ctx).DialOwn} // this machine needs no proxy
+	defer t.CloseIdleConnections()
+	client := &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	res, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	if res.StatusCode >= http.StatusBadRequest {
+		return fmt.Errorf("%s answers %s", url, res.Status)
+	}
+	return nil
+}
 
 // site is one request that a client of the gateway may send.
 type site struct {

@@ -130,12 +130,19 @@ func (r Request) gatewayChanges(trees []config.Tree, last Flags) (all []Change) 
 	add := func(flag string, pairs ...[2]string) {
 		all = append(all, lists.Map(pairs, func(p [2]string) Change { return Change{Key: p[0], To: p[1], flag: flag} })...)
 	}
+	addHealth := func(have, want config.Tree) {
+		given := r.Health != nil && (*r.Health != "" || last != nil) // for an earlier release, an empty flag was an omitted one
+		if given && want.Hooks.Health != "" && have.Hooks.Health != want.Hooks.Health {
+			add("health="+*r.Health, [2]string{"trees." + have.Name + ".hooks.health", want.Hooks.Health})
+		}
+	}
 	for i, p := range r.Plans {
 		isNew := last.HasNew(gatewayFlag(r.Gateways[i]))
 		p = p.WithOptional(trees)
 		if paths := p.Repoint(trees); len(paths) > 0 {
 			if r.Gateways[i].Dir != "" && (isNew || last == nil) {
 				add("", paths...)
+				addHealth(trees[slices.IndexFunc(trees, func(t config.Tree) bool { return t.Name == p.Trees[0].Name })], p.Trees[0])
 			}
 			continue
 		}
@@ -145,8 +152,8 @@ func (r Request) gatewayChanges(trees []config.Tree, last Flags) (all []Change) 
 			switch have, ok := setup.TreeAt(trees, want.Path); {
 			case !ok && (isNew || p.IsNew(trees) && !named):
 				all = append(all, Change{Key: "trees." + want.Name + ".path", To: want.Path, Tree: &want})
-			case ok && r.Health != nil && want.Hooks.Health != "" && have.Hooks.Health != want.Hooks.Health:
-				add("health="+*r.Health, [2]string{"trees." + have.Name + ".hooks.health", want.Hooks.Health})
+			case ok:
+				addHealth(have, want)
 			}
 		}
 	}

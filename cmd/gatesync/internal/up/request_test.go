@@ -31,6 +31,8 @@ func TestCompare(t *testing.T) {
 	}}}}
 	health := gateway
 	health.Health = new("found")
+	empty := gateway
+	empty.Health = new("")
 	after := func(r Request) Flags {
 		if err := r.Save(d); err != nil {
 			t.Fatal(err)
@@ -52,6 +54,7 @@ func TestCompare(t *testing.T) {
 		"a new gateway":         {r: gateway, last: after(same), due: "trees.conf.hooks.check trees.conf.preset trees.b.path"},
 		"an unchanged gateway":  {r: gateway, last: after(gateway)},
 		"an upgraded gateway":   {r: gateway, asked: true},
+		"an old empty health":   {r: empty, asked: true},
 		"a new health hook":     {r: health, last: after(gateway), due: "trees.conf.hooks.health"},
 	} {
 		keys := func(all []Change) string {
