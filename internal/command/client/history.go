@@ -224,7 +224,6 @@ func (c Client) compareOne(ctx context.Context, ch manifest.Committed, gone map[
 	return Difference{d, lost}, err
 }
 
-// pathBytes returns paths as a request has them.
 // listCommits returns what Commits reads, also if it fails in between.
 func (c Client) listCommits(ctx context.Context, req *pb.LogRequest) (all []manifest.Commit, err error) {
 	err = c.Commits(ctx, req, func(commit manifest.Commit) error {
