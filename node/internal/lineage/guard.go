@@ -43,6 +43,7 @@ type Node struct {
 	AtStart   raftstore.Peeked
 	Instance  transport.Instance
 	Visit     bool // it runs for one command, so it never takes over
+	Passive   bool // that command needs no other member, so the node does not stop to rejoin
 	Host      platform.Host
 	Record    *datadir.Record
 	Log       *raftstore.Store
@@ -195,7 +196,7 @@ func (g *Guard) Run(ctx context.Context) error {
 		}
 		s := decide(f)
 		// A visit does not take over, and no node does from a voter whose heartbeats still arrive on an earlier connection.
-		if s.action == takeOver && (g.node.Visit || slices.ContainsFunc(s.gone, g.node.Peers.Alive)) {
+		if g.node.Passive || s.action == takeOver && (g.node.Visit || slices.ContainsFunc(s.gone, g.node.Peers.Alive)) {
 			s = step{}
 		}
 		if g.current.Store(&s); s.action != last {
