@@ -152,7 +152,7 @@ test-gateways: ## real gateways beside real nodes; they must be installed, and t
 	go test -v -count=1 -timeout 15m $(TESTFLAGS) ./integration/gateways
 
 test-guides: ## the commands of the guides, on hosts with a booted systemd; as root, and the error says what to install
-	go test -v -count=1 -timeout 15m $(TESTFLAGS) ./integration/guides
+	go test -v -count=1 -timeout 60m $(TESTFLAGS) ./integration/guides
 
 test-kubernetes: ## the files for Kubernetes and Compose, against a real API server; the error says what to install
 	tools/kubecheck

@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"testing"
 
 	"github.com/gatesync/gatesync/testkit/program"
@@ -19,8 +21,8 @@ var debianPackage string
 
 // TestMain builds the package, unless $GATESYNC_DEB names one, and runs the tests.
 func TestMain(m *testing.M) {
-	// The guides mostly wait, so all of them run at once unless the command line says otherwise.
-	if err := flag.Set("test.parallel", "16"); err != nil {
+	// The guides mostly wait, so several share a processor. With more of them, hosts miss their timeouts.
+	if err := flag.Set("test.parallel", strconv.Itoa(min(16, 4*runtime.NumCPU()))); err != nil {
 		panic(err)
 	}
 	if debianPackage = os.Getenv("GATESYNC_DEB"); debianPackage != "" {

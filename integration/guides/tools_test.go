@@ -62,8 +62,8 @@ func (g *guide) upPair(flags string) {
 }
 
 // Each tool runs without gatesync and with it. No more requests fail, and both machines end with the tool's result.
+// It runs before the other guides, because their load can stretch the pause of a play beyond the quiet times.
 func TestPromise_NoHarm_Tools(t *testing.T) {
-	t.Parallel()
 	needs(t, "fail2ban", "/usr/bin/fail2ban-client")
 	needs(t, "python3-certbot-nginx", "/usr/lib/python3/dist-packages/certbot_nginx")
 	var without, with map[string][]error
