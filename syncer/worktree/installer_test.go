@@ -66,3 +66,17 @@ func TestProductIsReplacedAfterItsRootWasLost(t *testing.T) {
 		t.Errorf("replaced: %v with the product, and %v without it", before, after)
 	}
 }
+
+func TestProductThatWasCompletedSinceTheLastLookIsBackSoon(t *testing.T) {
+	home := t.TempDir()
+	k := &rootKeeper{install: installWatch{dir: product.Of("tomcat", home+"/webapps")}, lost: "it is incomplete"}
+	k.place.Product, k.cause = product.Installation{Parent: "earlier"}, &installError{state: product.Partial, inPlace: true}
+	for _, dir := range []string{"webapps", "conf"} {
+		if err := os.Mkdir(filepath.Join(home, dir), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if _, soon := k.Installing(); soon != (dir == "conf") {
+			t.Errorf("after %s was made, the root is back soon: %v", dir, soon)
+		}
+	}
+}

@@ -214,7 +214,8 @@ func (k *rootKeeper) Installing() (replaced, soon bool) {
 	lost, cause := k.lost != "", k.cause
 	k.mu.Unlock()
 	if e, ok := errors.AsType[*installError](cause); ok && lost {
-		return !e.inPlace, e.state == product.Whole
+		now, _ := errors.AsType[*installError](k.checkProduct(nil)) // the installer may have finished since the last look
+		return !e.inPlace, e.state == product.Whole || now != nil && now.state == product.Whole
 	}
 	return lost && k.checkProduct(nil) != nil, false // the root may have gone before the rest of the product
 }
