@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/pieces"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -87,12 +88,7 @@ func (j concatReaderAt) ReadAt(p []byte, off int64) (n int, err error) {
 // closers closes several Closers as one.
 type closers []io.Closer
 
-func (c closers) Close() (err error) {
-	for _, x := range c {
-		err = errors.Join(err, x.Close())
-	}
-	return err
-}
+func (c closers) Close() error { return errors.Join(lists.Map(c, io.Closer.Close)...) }
 
 // fileSize returns 0 if there is no file.
 func fileSize(path string) int64 {

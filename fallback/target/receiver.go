@@ -260,10 +260,7 @@ func (r *Receiver) tidy(ctx context.Context, tree string, t *worktree.Target) {
 	if !stillAlone() {
 		return // another session is receiving content; the next session tidies up
 	}
-	live := map[manifest.Digest]bool{}
-	for _, c := range conflicts {
-		live[c.Lost.Digest] = true
-	}
+	live := lists.SetOf(conflicts, func(c worktree.Conflict) manifest.Digest { return c.Lost.Digest })
 	for _, c := range others {
 		live[c.Lost.Digest] = true
 	}

@@ -64,12 +64,10 @@ func (d *driver) setOpen(g *Gate, open bool) {
 		if d.gates = slices.DeleteFunc(slices.Clone(d.gates), func(o *Gate) bool { return o == g }); open {
 			d.gates = append(d.gates, g)
 		}
-		if d.planner.Trees = nil; open && g.cfg.Hooks.SharedWith == "" {
+		if open && g.cfg.Hooks.SharedWith == "" {
 			d.commands = g.hooks
 		}
-		for _, o := range d.gates {
-			d.planner.Trees = append(d.planner.Trees, &o.facts)
-		}
+		d.planner.Trees = lists.Map(d.gates, func(o *Gate) *gateway.Tree { return &o.facts })
 	})
 	switch {
 	case len(d.gates) == 0:
