@@ -106,6 +106,9 @@ func (g *Gate) RunAgain() (hooks []string) {
 	return hooks
 }
 
+// CheckAgain has refused files checked again, without waiting for that.
+func (g *Gate) CheckAgain() { g.driver.update(func() { g.facts.AskCheck() }) }
+
 // Recheck looks at the files of hooks.reload_on, and waits until refused files were checked again.
 func (g *Gate) Recheck(ctx context.Context) error {
 	g.lookAtIgnored(ctx, true)

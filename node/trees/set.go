@@ -241,7 +241,16 @@ func (s *Set) WaitApplied(ctx context.Context, rev manifest.Revision) (manifest.
 	if !await.Next(ctx, s.Opened(), nil) {
 		return 0, ctx.Err()
 	}
-	if err := await.Each(ctx, s.All(), func(ctx context.Context, t *Tree) error { return t.WaitLoaded(ctx, rev) }); err != nil {
+	err := await.Each(ctx, s.All(), func(ctx context.Context, t *Tree) error {
+		if err := t.WaitLoaded(ctx, rev); err != nil {
+			return err
+		}
+		for _, other := range s.All() { // its check may have missed a file of this tree
+			other.Release.CheckAgain()
+		}
+		return nil
+	})
+	if err != nil {
 		return 0, err
 	}
 	return s.Applied(ctx), nil
