@@ -102,7 +102,7 @@ test-all: test-core test-rest ## all that `make test` leaves out
 # The NFS guests run beside the other tests, with the processor time that these leave (chrt --idle).
 # Their clock stands still meanwhile. A command that fails between these two fails the target, and the others still run.
 START_GUESTS = failed=0; guests=$$(mktemp); trap 'rm -f "$$guests"' EXIT; trap 'failed=1' ERR; \
-               chrt --idle 0 $(GOTEST) -timeout 90m $(1) $(TESTFLAGS) ./integration/nfs >"$$guests" 2>&1 &
+               chrt --idle 0 $(GOTEST) -timeout 150m $(1) $(TESTFLAGS) ./integration/nfs >"$$guests" 2>&1 &
 AWAIT_GUESTS = wait $$!; cat "$$guests"; exit $$failed
 
 test-core: ## the race detector on the packages that coordinate, the upgrade from the last release, one NFS guest

@@ -185,7 +185,7 @@ func (b *boot) limit() time.Duration {
 	if isBenchmark(b.test) {
 		return time.Hour
 	}
-	return size(40*time.Minute, 60*time.Minute)
+	return 80 * time.Minute // beside the other tests of a slow machine, it may hardly run for an hour
 }
 
 // timeout returns the limit of the test by the clock of the guest. That clock skips idle time,
