@@ -139,21 +139,22 @@ func (r Request) gatewayChanges(trees []config.Tree, last Flags) (all []Change) 
 	for i, p := range r.Plans {
 		isNew := last.HasNew(gatewayFlag(r.Gateways[i]))
 		p = p.WithOptional(trees)
-		if paths := p.Repoint(trees); len(paths) > 0 {
-			if r.Gateways[i].Dir != "" && (isNew || last == nil) {
-				add("", paths...)
-				addHealth(trees[slices.IndexFunc(trees, func(t config.Tree) bool { return t.Name == p.Trees[0].Name })], p.Trees[0])
-			}
-			continue
+		paths := p.Repoint(trees)
+		moved := len(paths) > 0
+		if !moved {
+			add("", p.SettingsFor(trees, isNew)...)
+		} else if r.Gateways[i].Dir != "" && (isNew || last == nil) {
+			add("", paths...)
 		}
-		add("", p.SettingsFor(trees, isNew)...)
 		for _, want := range p.Trees {
-			named := slices.ContainsFunc(trees, func(t config.Tree) bool { return t.Name == want.Name })
+			elsewhere, named := lists.Find(trees, func(t config.Tree) bool { return t.Name == want.Name })
 			switch have, ok := setup.TreeAt(trees, want.Path); {
-			case !ok && (isNew || p.IsNew(trees) && !named):
-				all = append(all, Change{Key: "trees." + want.Name + ".path", To: want.Path, Tree: &want})
 			case ok:
 				addHealth(have, want)
+			case !moved && (isNew || p.IsNew(trees) && !named):
+				all = append(all, Change{Key: "trees." + want.Name + ".path", To: want.Path, Tree: &want})
+			case named && (moved || elsewhere.Preset == want.Preset):
+				addHealth(elsewhere, want)
 			}
 		}
 	}
