@@ -81,14 +81,8 @@ type CARotation struct {
 
 // Run works until ctx ends.
 func (r *CARotation) Run(ctx context.Context) error {
-	return eachTerm(ctx, r.Self, r.Log, time.Now, func(ctx context.Context, since time.Time) {
-		if since.IsZero() {
-			return
-		}
-		if err := r.step(ctx); err != nil && ctx.Err() == nil {
-			r.Logger.Warn("the next step of the CA's replacement failed; trying again", "err", err)
-		}
-	})
+	const failure = "the next step of the CA's replacement failed; trying again"
+	return eachTerm(ctx, r.Self, r.Log, time.Now, whileLeading(0, r.step, r.Logger, slog.LevelWarn, failure))
 }
 
 func (r *CARotation) step(ctx context.Context) error {

@@ -35,14 +35,8 @@ type Forgetter struct {
 
 // Run works until ctx ends.
 func (f *Forgetter) Run(ctx context.Context) error {
-	return eachTerm(ctx, f.Self, f.Log, time.Now, func(ctx context.Context, since time.Time) {
-		if since.IsZero() || time.Since(since) < termGracePeriod {
-			return
-		}
-		if err := f.step(ctx); err != nil && ctx.Err() == nil {
-			f.Logger.Debug("cannot forget a dead member now", "err", err)
-		}
-	})
+	const failure = "cannot forget a dead member now"
+	return eachTerm(ctx, f.Self, f.Log, time.Now, whileLeading(termGracePeriod, f.step, f.Logger, slog.LevelDebug, failure))
 }
 
 // step decides twice, with a barrier in between, because a leader may not have applied its whole log.

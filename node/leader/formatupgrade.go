@@ -27,14 +27,8 @@ type FormatUpgrade struct {
 
 // Run works until ctx ends.
 func (u *FormatUpgrade) Run(ctx context.Context) error {
-	return eachTerm(ctx, u.Self, u.Log, time.Now, func(ctx context.Context, since time.Time) {
-		if since.IsZero() {
-			return
-		}
-		if err := u.step(ctx); err != nil && ctx.Err() == nil {
-			u.Logger.Debug("cannot raise the log's format now", "err", err)
-		}
-	})
+	const failure = "cannot raise the log's format now"
+	return eachTerm(ctx, u.Self, u.Log, time.Now, whileLeading(0, u.step, u.Logger, slog.LevelDebug, failure))
 }
 
 func (u *FormatUpgrade) step(ctx context.Context) error {

@@ -3,6 +3,7 @@ package leader
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -59,6 +60,19 @@ func eachTermAnd(ctx context.Context, wake <-chan struct{}, self cluster.NodeID,
 		case <-periodic.Next(dutyInterval):
 		case <-ch:
 		case <-wake:
+		}
+	}
+}
+
+// whileLeading returns a duty that calls step once this node has led for the grace period, and logs its failures.
+func whileLeading(grace time.Duration, step func(context.Context) error, logger *slog.Logger, level slog.Level, failure string,
+) func(context.Context, time.Time) {
+	return func(ctx context.Context, since time.Time) {
+		if since.IsZero() || time.Since(since) < grace {
+			return
+		}
+		if err := step(ctx); err != nil && ctx.Err() == nil {
+			logger.Log(ctx, level, failure, "err", err)
 		}
 	}
 }
