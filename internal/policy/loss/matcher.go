@@ -160,7 +160,10 @@ func (m *matcher) replace(fits func(Missing, New) bool, keys ...func(File) strin
 
 // take removes some pairs from the open and the free files.
 func (m *matcher) take(pairs map[int]int) {
-	taken := lists.Set(slices.Collect(maps.Values(pairs)))
+	taken := make([]bool, len(m.arrived))
+	for _, to := range pairs {
+		taken[to] = true
+	}
 	m.open = slices.DeleteFunc(m.open, func(i int) bool { _, paired := pairs[i]; return paired })
 	m.free = slices.DeleteFunc(m.free, func(i int) bool { return taken[i] })
 }
