@@ -37,13 +37,13 @@ func expectations() map[string]verb {
 		}},
 		"waits": {"TREE STAGE CAUSE [WITHIN]", (*session).waits},
 		"omits": {"TEXT", func(s *session, args []string) error {
-			if strings.Contains(s.output, args[0]) {
+			if s.printed(args[0]) {
 				return fmt.Errorf("the last command of this line has printed %q", args[0])
 			}
 			return nil
 		}},
 		"says": {"TEXT", func(s *session, args []string) error {
-			if !strings.Contains(s.output, args[0]) && !strings.Contains(strings.Join(strings.Fields(s.output), " "), args[0]) {
+			if !s.printed(args[0]) {
 				return fmt.Errorf("the last command of this line has not printed %q", args[0])
 			}
 			return nil
@@ -72,4 +72,9 @@ func (s *session) compare(files vcluster.Files, pattern, text string) error {
 		}
 	}
 	return nil
+}
+
+// printed reports whether the last command has printed a text, also across the end of a line.
+func (s *session) printed(text string) bool {
+	return strings.Contains(s.output, text) || strings.Contains(strings.Join(strings.Fields(s.output), " "), text)
 }
