@@ -17,7 +17,7 @@ import (
 )
 
 // putFirstRules commits the rules with which a new tree begins. It retries until the log has them or cannot
-// have them. A rule that an operator has set meanwhile stays.
+// have them. A rule that an operator has set meanwhile stays, except for root_access under the name of an ended tree.
 func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, path string) error {
 	root := checkout.RootAccess(path)
 	for {
