@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -135,10 +134,10 @@ func (t *Tree) PassEnded(now time.Time) { t.passing, t.passEnd = false, now }
 func (t *Tree) Passing() bool { return t.passing }
 
 // AwaitsNextEdit reports whether the failure of a trial is not reported yet, because its take-back could overwrite an unfinished
-// edit. A single commit does not show the leader which of its files a program keeps writing.
+// edit. Only a second commit of a file shows the leader that a program keeps writing it.
 func (p *Planner) AwaitsNextEdit(now time.Time, t *Tree) bool {
 	return p.goesAlone(t) && t.Disk.Unfinished && t.Tracker.record.Failure.Lasts() && now.Sub(t.trialBegan) < nextEditTimeout &&
-		lists.Count(t.commitsIn(t.Log.Rollout.Base, t.Log.Revision), p.isOwnEdit) == 1
+		slices.ContainsFunc(t.commitsIn(t.Log.Rollout.Base, t.Log.Revision), p.isOwnEdit)
 }
 
 // BlamesOther reports whether the failure of a change on trial is not reported yet, because another tree is judged first.
