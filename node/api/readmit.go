@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -75,7 +77,7 @@ func (s *returnService) readmit(ctx context.Context, req *pb.ReturnRequest) (*pb
 		if err := s.forgetSuccessor(ctx, m, members); err != nil {
 			return nil, retriable(err)
 		}
-		m.Name = unusedName(m.GetName(), log.Members())
+		m.Name = text.FreeName(m.GetName(), lists.Map(log.Members(), func(o cluster.Member) string { return o.Name }))
 	}
 	m.JoinedNs = s.cfg.Join.Now().UnixNano()
 	if !m.GetFollower() && m.GetWish() == "" && s.join.follower(&pb.JoinRequest{NodeId: m.GetId()}) {
@@ -107,13 +109,4 @@ func (s *returnService) forgetSuccessor(ctx context.Context, m *pb.Member, membe
 		return err
 	}
 	return s.cfg.Join.Log.Barrier(ctx)
-}
-
-// unusedName returns wanted, with a number behind it if a member has that name.
-func unusedName(wanted string, members []cluster.Member) string {
-	name := wanted
-	for n := 2; slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Name == name }); n++ {
-		name = fmt.Sprintf("%.58s-%d", wanted, n)
-	}
-	return name
 }

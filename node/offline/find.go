@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -53,7 +54,7 @@ func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o
 		}
 	}
 	if o.FindName {
-		cfg.Name = freeName(cfg.Name, res.GetNames())
+		cfg.Name = text.FreeName(cfg.Name, res.GetNames())
 	}
 	for _, t := range res.GetTrees() {
 		named := func(own config.Tree) bool { return own.Name == t.GetName() }
@@ -126,15 +127,6 @@ func checkWitness(ctx context.Context, members []string, here []net.Addr) error 
 		}
 	}
 	return nil
-}
-
-// freeName returns a name that no member has: the wanted one, or that with a number.
-func freeName(wanted string, taken []string) string {
-	name := wanted
-	for n := 2; slices.Contains(taken, name); n++ {
-		name = fmt.Sprintf("%.58s-%d", wanted, n)
-	}
-	return name
 }
 
 // missingTrees returns the trees of the cluster that the settings do not name, as far as the member has them.

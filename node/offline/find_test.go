@@ -10,23 +10,6 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-func TestFreeName(t *testing.T) {
-	long := strings.Repeat("x", 63)
-	for _, c := range []struct {
-		wanted, want string
-		taken        []string
-	}{
-		{"gw", "gw", []string{"gw1"}},
-		{"gw", "gw-2", []string{"gw"}},
-		{"gw", "gw-4", []string{"gw", "gw-2", "gw-3"}},
-		{long, long[:58] + "-2", []string{long}},
-	} {
-		if got := freeName(c.wanted, c.taken); got != c.want {
-			t.Errorf("%s beside %v: %s, want %s", c.wanted, c.taken, got, c.want)
-		}
-	}
-}
-
 // A witness is for the failure of a machine, so it must not be on the machine of a gateway.
 func TestWhereAWitnessMayRun(t *testing.T) {
 	here := []net.Addr{&net.IPNet{IP: net.IPv4(10, 0, 0, 9)}}

@@ -3,6 +3,7 @@ package text
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -124,4 +125,13 @@ func Revisions(from, to uint64) string {
 		return fmt.Sprintf("revision %d", to)
 	}
 	return fmt.Sprintf("revisions %d to %d", from, to)
+}
+
+// FreeName returns a name that no member has: the wanted one, or that with a number.
+func FreeName(wanted string, taken []string) string {
+	name := wanted
+	for n := 2; slices.Contains(taken, name); n++ {
+		name = fmt.Sprintf("%.58s-%d", wanted, n)
+	}
+	return name
 }
