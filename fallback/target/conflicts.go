@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/state/saved"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -110,12 +111,9 @@ func withKept(dataDir, id string, use func(KeptData) error) error {
 }
 
 // Kept lists the conflicts of a target. It fails while a push is running.
-func Kept(dataDir string) (list []KeptItem, err error) {
+func Kept(dataDir string) ([]KeptItem, error) {
 	copies, err := FindKept(dataDir)
-	for _, c := range copies {
-		list = append(list, c.KeptItem)
-	}
-	return list, err
+	return lists.Map(copies, func(c KeptCopy) KeptItem { return c.KeptItem }), err
 }
 
 // KeptContent writes the content of a conflict to w. It fails while a push is running.

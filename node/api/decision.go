@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
@@ -162,7 +163,7 @@ func (s *localService) preview(
 const maxHints = 10
 
 // pathHints has a sentence for each path that names nothing held and nothing committed.
-func (s *localService) pathHints(ctx context.Context, list []*trees.Tree, paths []manifest.Path) (hints []string) {
+func (s *localService) pathHints(ctx context.Context, list []*trees.Tree, paths []manifest.Path) []string {
 	if len(paths) == 0 {
 		return nil
 	}
@@ -178,10 +179,7 @@ func (s *localService) pathHints(ctx context.Context, list []*trees.Tree, paths 
 			held = append(held, string(p))
 		}
 	}
-	for _, p := range unknown[:min(len(unknown), maxHints)] {
-		hints = append(hints, repair.Hint(string(p), held))
-	}
-	return hints
+	return lists.Map(unknown[:min(len(unknown), maxHints)], func(p manifest.Path) string { return repair.Hint(string(p), held) })
 }
 
 // restHints has a sentence for each tree in which changes outside the restored paths wait for an operator.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/wait"
@@ -79,12 +80,10 @@ func (s *VoterControl) ownView() []Standing {
 // votersHold reports whether the living voters have the content up to a revision, so far as this node
 // could give it to them.
 func (s *VoterControl) votersHold(view []Standing, revision manifest.Revision) bool {
-	v, holders := count(view), 0
-	for _, m := range view {
-		if h, _ := s.Peers.Last(m.ID); m.Role == cluster.Voter && m.Alive && complete(h.State, s.Lacks(), revision, revision) {
-			holders++
-		}
-	}
+	v, holders := count(view), lists.Count(view, func(m Standing) bool {
+		h, _ := s.Peers.Last(m.ID)
+		return m.Role == cluster.Voter && m.Alive && complete(h.State, s.Lacks(), revision, revision)
+	})
 	return holders >= min(v.alive, machine.Majority(v.all))
 }
 

@@ -84,14 +84,10 @@ const undecidedPause = 20 * time.Millisecond
 
 // Run works until ctx ends.
 func (s *VoterControl) Run(ctx context.Context) error {
+	step := whileLeading(0, s.step, s.Logger, slog.LevelDebug, "cannot change Raft's membership now")
 	return eachTermAnd(ctx, s.Peers.Stops(), s.Self, s.Group, s.Now, func(ctx context.Context, since time.Time) {
 		s.setTerm(since)
-		if since.IsZero() {
-			return
-		}
-		if err := s.step(ctx); err != nil && ctx.Err() == nil {
-			s.Logger.Debug("cannot change Raft's membership now", "err", err)
-		}
+		step(ctx, since)
 	})
 }
 

@@ -5,18 +5,14 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // inZone counts the members that would fail together with m, including m if it is among them. A member
 // without a zone fails alone.
-func inZone(members []Standing, m Standing) (n int) {
-	for i := range members {
-		if o := &members[i]; o.ID == m.ID || m.Zone != "" && o.Zone == m.Zone {
-			n++
-		}
-	}
-	return n
+func inZone(members []Standing, m Standing) int {
+	return lists.Count(members, func(o Standing) bool { return o.ID == m.ID || m.Zone != "" && o.Zone == m.Zone })
 }
 
 // largestZone returns the largest number of members that would fail together.

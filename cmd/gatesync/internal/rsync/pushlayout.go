@@ -123,10 +123,7 @@ func (c *Command) ignored(operands []operand, l layout) []string {
 	if c.Delete || err != nil || len(names) > maxScope {
 		return rules
 	}
-	for _, name := range names {
-		patterns = append(patterns, "!/"+literal(name))
-	}
-	return append(patterns, rules...)
+	return slices.Concat(patterns, lists.Map(names, func(name string) string { return "!/" + literal(name) }), rules)
 }
 
 // topNames returns the names in the root of the tree.
