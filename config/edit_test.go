@@ -2,11 +2,16 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
+
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 )
 
 func TestEditKeepsOwnerModeAndSymlink(t *testing.T) {
@@ -42,4 +47,44 @@ func TestEditKeepsOwnerModeAndSymlink(t *testing.T) {
 	if left, err := os.ReadDir(filepath.Dir(target)); err != nil || len(left) != 1 {
 		t.Errorf("the directory holds %v, %v; want only the settings", left, err)
 	}
+}
+
+func TestSimultaneousEditsAllStay(t *testing.T) {
+	dataDir := t.TempDir()
+	if err := os.WriteFile(Path(dataDir), []byte("name: gw1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var want []string
+	var editors sync.WaitGroup
+	for i := range 8 {
+		target := fmt.Sprintf("ssh://edge%d/srv/conf", i)
+		want = append(want, target)
+		editors.Go(func() {
+			if err := AddSSHTargets(dataDir, []string{target}); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	editors.Wait()
+	c, err := Load(dataDir, Source{})
+	if got := slices.Sorted(slices.Values(c.SSHTargets)); err != nil || !slices.Equal(got, want) {
+		t.Errorf("the file has %v, %v; want %v", got, err, want)
+	}
+}
+
+func TestEditPassesUnderTheCallersOwnLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dataDir := t.TempDir()
+		if err := os.WriteFile(Path(dataDir), []byte("name: gw1\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		end, err := atomicfile.AwaitTurn(t.Context(), Path(dataDir), func() {})
+		defer end()
+		if err := errors.Join(err, Set(dataDir, "zone", "east")); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := Load(dataDir, Source{}); err != nil || c.Zone != "east" {
+			t.Errorf("the zone is %q, %v; want east", c.Zone, err)
+		}
+	})
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/vfs"
@@ -212,16 +213,8 @@ func checkDirectory(top *os.Root, path string) (free int64, err error) {
 		return 0, err
 	}
 	defer f.Close()
-	opened, err := f.Stat()
-	if err != nil {
-		return 0, err
-	}
-	named, err := os.Stat(path)
-	if err != nil {
-		return 0, err
-	}
-	if !os.SameFile(opened, named) {
-		return 0, errors.New("another file system is mounted there now")
+	if replaced, err := atomicfile.Replaced(f, path); err != nil || replaced {
+		return 0, cmp.Or(err, errors.New("another file system is mounted there now"))
 	}
 	var st unix.Statfs_t
 	if err := unix.Fstatfs(int(f.Fd()), &st); err != nil {

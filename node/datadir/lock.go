@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -56,6 +58,13 @@ func (d Dir) Lock() (*os.File, error) {
 		return nil, errors.Join(fmt.Errorf("complete an interrupted recovery: %w", err), f.Close())
 	}
 	return f, nil
+}
+
+// AwaitTurn waits until no other process is starting a daemon in the directory or running its node
+// for a command. A daemon ends its turn when its socket is open, and a command when it has closed the
+// node. So they wait for each other, where Lock would make one of them fail. It calls waiting once if the wait is long.
+func (d Dir) AwaitTurn(ctx context.Context, waiting func()) (end func(), err error) {
+	return atomicfile.AwaitTurn(ctx, string(d), waiting)
 }
 
 // lockTimeout is how long a starting daemon waits for one that was killed. The killed one

@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/internal/standby"
@@ -23,6 +24,14 @@ import (
 // changeSettings makes an edit of the settings file, and has a running daemon apply it. An edit that
 // cannot work is undone.
 func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.Settings, running bool, err error) {
+	// Callers take turns, because a refusal restores the whole file. They lock the log's directory, because each edit replaces the file.
+	patience, cancel := context.WithTimeout(ctx, serviceStartTimeout)
+	defer cancel()
+	end, _ := atomicfile.AwaitTurn(patience, datadir.Dir(a.dataDir).Raft(), func() { fmt.Fprintln(a.Stderr, "waiting for another change") })
+	defer end()
+	if err := ctx.Err(); err != nil { // the timeout is no failure, because the holder may wait for a service that runs this command
+		return s, false, fmt.Errorf("nothing was changed: %w", err)
+	}
 	text, _ := smallfile.Read(config.Path(a.dataDir), smallfile.Settings) // edit reports a file that cannot be read
 	before, beforeKeys, invalid := config.Explain(a.dataDir, config.Source{})
 	if err := edit(); err != nil {
