@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -18,9 +19,7 @@ func OnlyChallenges(changes []manifest.Change) (found bool) {
 
 // IsChallenge reports whether OnlyChallenges holds for a commit.
 func IsChallenge(c manifest.Commit) bool {
-	changes := make([]manifest.Change, len(c.Changes))
-	for i, ch := range c.Changes {
-		changes[i] = manifest.Change{Path: ch.Path, Expect: ch.Old.Revision, New: ch.New}
-	}
-	return OnlyChallenges(changes)
+	return OnlyChallenges(lists.Map(c.Changes, func(ch manifest.Committed) manifest.Change {
+		return manifest.Change{Path: ch.Path, Expect: ch.Old.Revision, New: ch.New}
+	}))
 }

@@ -143,15 +143,12 @@ func answers(ctx context.Context, conn *grpc.ClientConn) bool {
 	within, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	conn.Connect()
-	for {
-		state := conn.GetState()
-		if state == connectivity.Ready || state == connectivity.TransientFailure {
-			return true
-		}
+	for state := conn.GetState(); state != connectivity.Ready && state != connectivity.TransientFailure; state = conn.GetState() {
 		if !conn.WaitForStateChange(within, state) {
 			return errors.Is(ctx.Err(), context.Canceled)
 		}
 	}
+	return true
 }
 
 // ServerOptions lets commands ping the daemon, and bounds the time for a new connection to

@@ -7,16 +7,15 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // AtFault returns the paths that the output of a check names, without the directories of other paths.
 // Base names count only if the output has no whole path. Paths with a line number count alone, because
 // nginx also names its main file after each error.
 func AtFault(paths []string, output string) []string {
-	dirs := map[string]bool{}
-	for _, p := range paths {
-		dirs[path.Dir(p)] = true
-	}
+	dirs := lists.SetOf(paths, path.Dir)
 	var whole, byName []string
 	for _, p := range paths {
 		switch {
