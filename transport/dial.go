@@ -16,6 +16,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/policy/pair"
 )
 
 // The protocols of the port, as ALPN names them.
@@ -155,7 +156,7 @@ func (d dialer) sameLife(addr string, peer cluster.NodeID, g greeting, cas []*x5
 	case ours != theirs:
 		err = &IncarnationError{Addr: addr, Node: peer, Ours: ours, Theirs: theirs, Proven: lifeProven(d.ClusterID, theirs, g.Proof, cas)}
 	case g.Verdict == verdictWait:
-		return fmt.Errorf("%s finds out whether another daemon with this node's identity is alive: it answers in some seconds", addr)
+		return fmt.Errorf("%s %w", addr, pair.ErrContested)
 	}
 	if err != nil {
 		if d.Refused != nil && (!g.Compares || ours == theirs) {

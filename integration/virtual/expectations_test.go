@@ -3,6 +3,7 @@ package virtual
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -35,7 +36,8 @@ func expectations() map[string]verb {
 				return nil
 			})
 		}},
-		"waits": {"TREE STAGE CAUSE [WITHIN]", (*session).waits},
+		"ready-with": {"FILES TEXT", (*session).readyWith},
+		"waits":      {"TREE STAGE CAUSE [WITHIN]", (*session).waits},
 		"omits": {"TEXT", func(s *session, args []string) error {
 			if s.printed(args[0]) {
 				return fmt.Errorf("the last command of this line has printed %q", args[0])
@@ -49,6 +51,16 @@ func expectations() map[string]verb {
 			return nil
 		}},
 	}
+}
+
+// readyWith compares files at the node's first answer of 200. It asks far more often than the oracle does.
+func (s *session) readyWith(args []string) error {
+	for begun := time.Now(); time.Since(begun) < expectTimeout; time.Sleep(10 * time.Millisecond) {
+		if status, _ := s.node.Readyz(); status == http.StatusOK {
+			return s.compare(s.node.Files(), args[0], args[1])
+		}
+	}
+	return errors.New(s.node.Name + " does not become ready")
 }
 
 func within(timeout []string, ask func() error) error {

@@ -20,6 +20,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/policy/pair"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/wait"
@@ -100,7 +101,7 @@ type Heard struct {
 	At      time.Time // when the member last answered; zero if never
 	State   *pb.NodeState
 	Err     error     // of the last attempt to reach it
-	Reached time.Time // when this node last reached it; zero if never
+	Reached time.Time // when this node last reached it, even if it was told to wait; zero if never
 	Since   time.Time // since when it is heard without a pause
 	calling bool
 	stream  *helloStream // belongs to the open call, if there is one
@@ -195,7 +196,7 @@ func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, stream *hello
 		h.RefusesSince = p.cfg.Now()
 	}
 	p.news.Send()
-	if err == nil {
+	if err == nil || errors.Is(err, pair.ErrContested) {
 		h.Reached = p.cfg.Now()
 	}
 }

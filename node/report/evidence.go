@@ -119,7 +119,8 @@ func (r *Report) partnersSilent(e evidence) bool {
 		}
 	}
 	partners := pair.Partners(members, r.File.Node)
-	return len(partners) > 0 && !slices.ContainsFunc(partners, func(m cluster.Member) bool { return r.Peers.Alive(m.ID) })
+	reached := func(id cluster.NodeID) bool { return time.Since(r.Peers.Newest(id).Reached) <= peers.HelloTimeout }
+	return len(partners) > 0 && !slices.ContainsFunc(partners, func(m cluster.Member) bool { return r.Peers.Alive(m.ID) || reached(m.ID) })
 }
 
 // servesInPair reports whether the settings let this node serve without the other member of a pair. An

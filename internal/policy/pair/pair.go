@@ -73,3 +73,6 @@ func Unknown(ctx context.Context, members []cluster.Member, seeds []string) stri
 
 // ErrSuperseded is in the error of a connection to a node whose log has won against this node's.
 var ErrSuperseded = errors.New("another node has a newer log")
+
+// ErrContested is in the error of a connection to a living node, which first waits for a sign of this node's previous daemon.
+var ErrContested = errors.New("finds out whether another daemon with this node's identity is alive: it answers in some seconds")
