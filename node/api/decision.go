@@ -175,9 +175,7 @@ func (s *localService) pathHints(ctx context.Context, list []*trees.Tree, paths 
 			return nil
 		}
 		unknown = slices.DeleteFunc(unknown, func(p manifest.Path) bool { return h.Notes[p].Guard != "" || !h.committed.Entry(p).Absent() })
-		for _, p := range sortedPaths(h.Notes) {
-			held = append(held, string(p))
-		}
+		held = append(held, lists.Map(sortedPaths(h.Notes), func(p manifest.Path) string { return string(p) })...)
 	}
 	return lists.Map(unknown[:min(len(unknown), maxHints)], func(p manifest.Path) string { return repair.Hint(string(p), held) })
 }
