@@ -163,10 +163,11 @@ func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool 
 	}
 	othersTry := slices.ContainsFunc(gateways, func(o Gateway) bool { return o.ID != g.ID && tries(o) })
 	edited := slices.ContainsFunc(t.commits, func(c manifest.Commit) bool { return c.ID.Node == g.ID && fate.InPlace(c) })
+	mayHaveHooks := !g.hooked && !g.Healthy // a joiner may not have run one yet
 	if edited && !othersTry && othersServe || t.retries() {
-		return g.hooked || !g.Healthy // a joiner may not have run a hook yet
+		return g.hooked || mayHaveHooks
 	}
-	return tries(g)
+	return tries(g) || mayHaveHooks && !g.Held && g.Waits == "" && g.Said.Sub(t.seen[g.ID].begun) < stopGracePeriod
 }
 
 // canTry reports whether the health of a gateway will say something about a change.
