@@ -229,9 +229,6 @@ func (g *generator) loseDisk(n string) {
 // loseMajority leaves one gateway, which recovers. The others return when the cluster settles.
 func (g *generator) loseMajority() {
 	survivor := pick(g, "gw1", "gw2")
-	if g.snapshots[survivor] == 1 { // the oracle takes the stock files for committed, but a new cluster can be ready before its import
-		g.say("sleep 1s")
-	}
 	for _, n := range g.nodes {
 		if n != survivor {
 			g.say("%s: off", n)

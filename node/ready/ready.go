@@ -169,7 +169,7 @@ func (t Tree) reason(told, limit time.Duration) string {
 	case t.Filling:
 		return "was installed anew, and its gateway may not have loaded the cluster's files yet"
 	case t.Starting:
-		return "may still have files that differ from the cluster's, and replaces them once a leader is known (cluster_wins)"
+		return "may still have files that differ from the cluster's: it awaits the first import, or a leader (cluster_wins)"
 	case t.ImportHeldOn != "":
 		return fmt.Sprintf("lacks its first import, which is held on %[1]s: see `gatesync held --node %[1]s`", t.ImportHeldOn)
 	case t.Missing > 0:
