@@ -124,6 +124,8 @@ func TestFilesCopiedIntoAnEmptyClusterAreItsImport(t *testing.T) {
 				}
 			}
 			b.start().settle()
+			// Until the loop knows the empty log, a new file is one of the first start.
+			must(t, b.s.until(ctxOf(t), func(l *loop.Loop) bool { return l.Placement().Known }))
 			for _, p := range slices.Concat(c.before, c.refused) {
 				b.write(p, p)
 				b.settle()
