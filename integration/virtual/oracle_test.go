@@ -1,12 +1,14 @@
 package virtual
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
 )
 
@@ -92,6 +94,7 @@ type oracle struct {
 	mu         sync.Mutex
 	ledger     ledger
 	machines   map[*vcluster.Node]*machine
+	disks      map[*vcluster.Node]*longlock.Mutex
 	facts      map[fact]bool
 	removed    map[*vcluster.Node]time.Time // when the directories of its trees were last removed
 	anyReady   time.Time                    // when a gateway was last ready
@@ -114,13 +117,23 @@ type machine struct {
 func newOracle(c *vcluster.Cluster) *oracle {
 	return &oracle{
 		c: c, ledger: ledger{}, machines: map[*vcluster.Node]*machine{}, facts: map[fact]bool{}, counts: map[string]int{},
-		removed: map[*vcluster.Node]time.Time{},
+		removed: map[*vcluster.Node]time.Time{}, disks: map[*vcluster.Node]*longlock.Mutex{},
 	}
 }
 
 func (o *oracle) lock() (unlock func()) {
 	o.mu.Lock()
 	return o.mu.Unlock
+}
+
+// lockDisk makes edits and looks take turns on a node, so that no look finds a write before the ledger has it.
+func (o *oracle) lockDisk(n *vcluster.Node) (unlock func()) {
+	o.mu.Lock()
+	disk := cmp.Or(o.disks[n], &longlock.Mutex{})
+	o.disks[n] = disk
+	o.mu.Unlock()
+	disk.Lock()
+	return disk.Unlock
 }
 
 func (o *oracle) of(n *vcluster.Node) *machine {

@@ -39,6 +39,7 @@ func (o *oracle) watch() (stop func()) {
 }
 
 func (o *oracle) look(n *vcluster.Node, ready bool) {
+	defer o.lockDisk(n)()
 	defer o.lock()()
 	m, now, files := o.of(n), time.Now(), n.Files()
 	if !ready {

@@ -5,7 +5,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -48,6 +50,33 @@ func TestOracleNoticesSabotage(t *testing.T) {
 		}
 		if want := []rule{ruleKept, ruleOneHolder, ruleRuns, ruleInnocent, ruleBad}; !slices.Equal(broken, want) {
 			t.Errorf("the oracle reports %q, want %q", broken, want)
+		}
+	})
+}
+
+func TestOracleAcceptsAnEditDuringItsLook(t *testing.T) {
+	t.Parallel()
+	vcluster.Run(t, func(t *testing.T, c *vcluster.Cluster) {
+		if err := c.Form(vcluster.Plain, 1); err != nil {
+			t.Fatal(err)
+		}
+		o, n := newOracle(c), c.Nodes()[0]
+		s := &session{play: &play{Cluster: c, oracle: o}, node: n}
+		o.settled()
+		var looking sync.WaitGroup
+		for i := range 200 {
+			looking.Go(func() {
+				for range 5 {
+					o.look(n, true)
+				}
+			})
+			if err := s.edit("files/a", strconv.Itoa(i)); err != nil {
+				t.Error(err)
+			}
+		}
+		looking.Wait()
+		for _, v := range o.violations {
+			t.Error(v)
 		}
 	})
 }

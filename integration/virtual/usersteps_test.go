@@ -32,6 +32,7 @@ func (s *session) edit(pattern, text string) error {
 		s.written = true
 		s.oracle.takeEdits(s.node) // a later `wait` is about the new ones
 	}
+	defer s.oracle.lockDisk(s.node)()
 	for _, file := range expand(pattern) {
 		content := contentOf(file, text)
 		replaced, _ := os.ReadFile(s.node.Path(file)) // it may be missing
