@@ -20,11 +20,7 @@ func (s *Syncer) Notice(ctx context.Context) error {
 	if err := s.Rescan(ctx); err != nil && !errors.Is(err, worktree.ErrRootLost) {
 		return err
 	}
-	mark, err := ask(ctx, s, (*loop.Loop).Mark)
-	if err != nil {
-		return err
-	}
-	return s.until(ctx, func(l *loop.Loop) bool { return l.Judged(mark) })
+	return s.awaitWork(ctx, (*loop.Loop).Judged)
 }
 
 // checkRoot finds out whether the root is still there, and waits for one look for it

@@ -37,7 +37,7 @@ func (s *Syncer) Settle(ctx context.Context) error {
 		return err
 	}
 	s.inbox.post(loop.Recheck{})
-	return s.awaitWork(ctx)
+	return s.awaitWork(ctx, isSettled)
 }
 
 // Flush is Settle for the command of another node. Paths with temporary names keep their delay, because
@@ -46,17 +46,19 @@ func (s *Syncer) Flush(ctx context.Context) error {
 	if err := s.Rescan(ctx); err != nil {
 		return err
 	}
-	return s.awaitWork(ctx)
+	return s.awaitWork(ctx, isSettled)
 }
 
 // awaitWork waits for the work that a scan has found, but not for files that are written from now on.
-func (s *Syncer) awaitWork(ctx context.Context) error {
-	mark, err := ask(ctx, s, (*loop.Loop).Mark)
+func (s *Syncer) awaitWork(ctx context.Context, done func(l *loop.Loop, mark uint32) bool) error {
+	mark, err := s.Mark(ctx)
 	if err != nil {
 		return err
 	}
-	return s.until(ctx, func(l *loop.Loop) bool { return l.Unsettled(mark) == 0 })
+	return s.until(ctx, func(l *loop.Loop) bool { return done(l, mark) })
 }
+
+func isSettled(l *loop.Loop, mark uint32) bool { return l.Unsettled(mark) == 0 }
 
 // Applied returns the revision up to which the disk follows the log. It waits
 // only for the loop's answer, not for a revision.

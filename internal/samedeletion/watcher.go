@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/trees"
@@ -188,11 +188,7 @@ func (w *Watcher) members(tree string) (all []member) {
 
 // reason returns the message of the revisions that carry an agreed deletion.
 func reason(names []string, copies int) string {
-	list := strings.Join(names[:min(len(names), maxNames)], ", ")
-	if more := len(names) - maxNames; more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
-	return fmt.Sprintf("the same files were deleted on most nodes (%s; the tree has %d copies)", list, copies)
+	return fmt.Sprintf("the same files were deleted on most nodes (%s; the tree has %d copies)", text.Some(names, maxNames), copies)
 }
 
 func (w *Watcher) announcedSet(tree string) *Set {

@@ -114,7 +114,7 @@ func (a *app) showRules(res *pb.RulesResponse, only string) error {
 	missing := unanswered(res.GetReports())
 	tableOf(a.textOut(), all, []string{"TREE", "RULE", "VALUE", "FROM"}, func(r jsonRule) []string {
 		if r.Nodes != nil {
-			r.From = "own settings of " + someNodes(r.Nodes)
+			r.From = "own settings of " + text.Some(r.Nodes, maxRuleNodes)
 		}
 		return []string{r.Tree, text.Printable(r.Key), text.Printable(r.Value), r.From}
 	})
@@ -130,13 +130,6 @@ func (a *app) showRules(res *pb.RulesResponse, only string) error {
 
 // maxRuleNodes is how many nodes a line names.
 const maxRuleNodes = 8
-
-func someNodes(names []string) string {
-	if len(names) <= maxRuleNodes {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxRuleNodes], ", "), len(names)-maxRuleNodes)
-}
 
 // jsonRuleChange is one entry of the history of the rules.
 type jsonRuleChange struct {

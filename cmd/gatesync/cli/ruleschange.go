@@ -206,7 +206,7 @@ func (a *app) showRulesPreview(c rulesChange, dryRun bool) {
 			key = "'ignore=" + strings.ReplaceAll(o.Value, "'", `'\''`) + "'"
 		}
 		fmt.Fprintf(a.textOut(), "the own settings of %s win with %s: %s; `gatesync rules inherit --tree %s %s` there drops that\n",
-			someNodes(o.Nodes), o.Key, text.Printable(o.Value), c.Tree, text.Printable(key))
+			text.Some(o.Nodes, maxRuleNodes), o.Key, text.Printable(o.Value), c.Tree, text.Printable(key))
 	}
 	for _, m := range c.Unanswered {
 		fmt.Fprintf(a.textOut(), "no full preview for %s: %s\n", m.Node, m.Why)
@@ -231,6 +231,6 @@ func (a *app) showRulesEffect(heading string, nodes []rulesEffect, list func(rul
 		}
 	}
 	for _, s := range texts {
-		fmt.Fprintf(a.textOut(), "%s, on %s: %s", heading, someNodes(names[s]), s)
+		fmt.Fprintf(a.textOut(), "%s, on %s: %s", heading, text.Some(names[s], maxRuleNodes), s)
 	}
 }

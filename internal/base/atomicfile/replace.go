@@ -16,22 +16,30 @@ type Owner struct{ UID, GID int }
 // Replace writes content to a temporary file and renames it to path. It flushes the file and its
 // directory. If owner is nil, the file belongs to the user of this process.
 func Replace(path string, content []byte, mode os.FileMode, owner *Owner) error {
+	err := Put(path, content, func(f *os.File) (err error) {
+		if owner != nil {
+			err = f.Chown(owner.UID, owner.GID)
+		}
+		return errors.Join(err, f.Chmod(mode), f.Sync())
+	})
+	if err != nil {
+		return err
+	}
+	return SyncDir(filepath.Dir(path))
+}
+
+// Put writes content to a temporary file, calls finish, and renames the file to path. It flushes nothing.
+func Put(path string, content []byte, finish func(*os.File) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+TempPattern)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.Remove(f.Name()) }() // fails once it was renamed
 	_, err = f.Write(content)
-	if owner != nil {
-		err = errors.Join(err, f.Chown(owner.UID, owner.GID))
-	}
-	if err = errors.Join(err, f.Chmod(mode)); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	if err = errors.Join(err, finish(f), f.Close()); err != nil {
 		return err
 	}
-	return Rename(f.Name(), path)
+	return os.Rename(f.Name(), path)
 }
 
 // Rename renames a file or a directory, and flushes the directory that has the new name.

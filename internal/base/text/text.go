@@ -135,3 +135,11 @@ func FreeName(wanted string, taken []string) string {
 	}
 	return name
 }
+
+// Some lists the first names with commas, and counts the rest.
+func Some(names []string, most int) string {
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
