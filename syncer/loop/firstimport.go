@@ -19,6 +19,7 @@ type firstImport struct {
 	open   bool            // the import may still be proposed as one batch
 	paths  pathSet         // of the import, until it is committed; nil before the first scan
 	unread []manifest.Path // the batch waits for the looks at these
+	passes int             // over all paths, since the import began or was resumed
 
 	// An import that takes several batches lasts until the tree has files and is at rest.
 	large  bool // the first scan has found too many paths for one batch
@@ -40,7 +41,7 @@ func newFirstImport(cfg Config, st State) firstImport {
 // resume collects the import again, if some of it is not committed.
 func (im *firstImport) resume() {
 	if len(im.paths) > 0 {
-		im.open, im.unread = true, im.paths.sorted()
+		im.open, im.unread, im.passes = true, im.paths.sorted(), 0
 	}
 }
 
@@ -61,12 +62,18 @@ func (im *firstImport) begin(works *workMap) {
 }
 
 // allRead reports whether each path of the import was looked at, or is kept busy by a program.
+// It goes over the paths several times, because a scan or a write makes a path unread again.
 func (im *firstImport) allRead(works *workMap) bool {
+	const maxPasses = 4 // so that endless scans cannot stop the import
 	for ; len(im.unread) > 0; im.unread = im.unread[1:] {
 		w := works.get(im.unread[0])
 		if w != nil && (w.state == looking || w.state == lookDue) && !w.stuck() {
 			return false
 		}
+	}
+	if im.passes++; im.passes < maxPasses {
+		im.unread = im.paths.sorted()
+		return im.allRead(works)
 	}
 	return true
 }
