@@ -52,7 +52,7 @@ type Tree struct {
 	// Missing counts the committed entries that do not exist here because a guard holds
 	// their deletion.
 	Missing int
-	// Starting is set while the tree may have differences from before the daemon's start that it must give up.
+	// Starting is set while the tree must give up differences from before the daemon's start, or awaits the first import.
 	Starting bool
 	// Filling is set until a gateway that was installed anew has got the files, and has had the time to load them.
 	Filling bool
