@@ -77,9 +77,6 @@ func openBolt(file string, readOnly bool) (bolt *raftboltdb.BoltStore, err error
 		}})
 		return err
 	})
-	if errors.Is(err, bbolterrors.ErrTimeout) {
-		err = fmt.Errorf("%s: %w", file, sealed.ErrInUse)
-	}
 	return bolt, err
 }
 

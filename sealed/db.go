@@ -68,9 +68,6 @@ func openBolt(file string, readOnly bool) (bolt *bbolt.DB, err error) {
 		})
 		return err
 	})
-	if errors.Is(err, bbolterrors.ErrTimeout) {
-		err = fmt.Errorf("%s: %w", file, ErrInUse)
-	}
 	return bolt, err
 }
 
@@ -192,7 +189,7 @@ func (d *DB) CopyTo(file string) error {
 }
 
 // Guard turns the panics that bbolt causes on a damaged file into a *DamagedError. This includes reading after
-// the end of the memory map.
+// the end of the memory map. A timeout of the file lock becomes ErrInUse.
 func Guard(file string, fn func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -200,5 +197,8 @@ func Guard(file string, fn func() error) (err error) {
 			err = &DamagedError{File: file, Err: fmt.Errorf("%v", p)}
 		}
 	}()
-	return fn()
+	if err = fn(); errors.Is(err, bbolterrors.ErrTimeout) {
+		return fmt.Errorf("%s: %w", file, ErrInUse)
+	}
+	return err
 }

@@ -26,8 +26,7 @@ func NextSteward(s cluster.Shares, m cluster.Mount, life func(cluster.NodeID) Li
 		}
 	}
 	// Members that know the content come before joiners.
-	members := slices.Clone(m.Members)
-	slices.SortStableFunc(members, func(a, b cluster.NodeID) int { return rank(s, a) - rank(s, b) })
+	members := slices.SortedStableFunc(slices.Values(m.Members), func(a, b cluster.NodeID) int { return rank(s, a) - rank(s, b) })
 	for _, id := range members {
 		g, ok := s.Of(id)
 		l := life(id)
