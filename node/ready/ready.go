@@ -43,6 +43,19 @@ type Facts struct {
 	Gateways []Gateway
 }
 
+// Others describes the other nodes, as seen by a node that has no leader.
+type Others int
+
+const (
+	// MajorityPossible means that the silent voters may be a majority, with a leader of their
+	// own. Either they are offline, or this node is cut off.
+	MajorityPossible Others = iota
+	// LeaderElsewhere means that a node that answers has a leader.
+	LeaderElsewhere
+	// NoMajority means that too few voters are left for a majority. Nothing can be committed anywhere.
+	NoMajority
+)
+
 // Tree holds the facts about one tree.
 type Tree struct {
 	Name string
@@ -64,8 +77,9 @@ type Tree struct {
 	// ones. If that made a gateway unready, one wrong file could take all of them off.
 	Stays bool
 	// OwnFault is set if the tree stays because its check lacks content, or since the start meets files from before a join or restore.
-	OwnFault bool
-	Applied  manifest.Revision
+	OwnFault  bool
+	Leftovers bool // it has held such files, and is not Reached; a refusal that they have caused outlasts them
+	Applied   manifest.Revision
 	// BrokenSince is when a change of the tree made the gateway unhealthy, or zero.
 	BrokenSince time.Time
 	// Reached is set if the tree has had everything that a leader had committed, at any

@@ -121,8 +121,8 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 			continue
 		}
 		rt := ready.Tree{Name: name, Lost: is.RootLost, Missing: is.Missing, Failing: len(is.Failing), Stays: a.tree.Release.Stays() != ""}
-		leftovers := len(is.Noted[loop.GuardJoiner])+len(is.Noted[loop.GuardRecords]) > 0
-		early := is.Applied == 0 && (is.Joiner || leftovers) && now.Sub(r.Started) < 5*time.Second // the founder may still be importing
+		rt.Leftovers = len(is.Noted[loop.GuardJoiner])+len(is.Noted[loop.GuardRecords]) > 0
+		early := is.Applied == 0 && (is.Joiner || rt.Leftovers) && now.Sub(r.Started) < 5*time.Second // the founder may still be importing
 		rt.Starting, rt.ImportHeldOn = is.Starting || early, r.importHolder(name)
 		waits := a.tree.Release.Waits()
 		h := a.tree.Release.Health()
@@ -141,7 +141,7 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 		}
 		rt = r.History.Tree(rt, is.Applied, newest, now)
 		rt.Stays = rt.Stays && (rt.Reached || waits.Explain(is.Applied))
-		lacks := waits.Has(gateway.ByContent) || waits.Has(gateway.ByCheck) && leftovers && !rt.Reached
+		lacks := waits.Has(gateway.ByContent) || waits.Has(gateway.ByCheck) && rt.Leftovers
 		rt.Applied, rt.OwnFault = is.Applied, lacks && !waits.Has(gateway.ByPin, gateway.ByDeployment)
 		f.Trees = append(f.Trees, rt)
 	}
