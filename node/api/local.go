@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -142,11 +141,6 @@ const commandTimeout = 10 * time.Second
 
 func (s *localService) do(ctx context.Context, cmd *pb.Command) error {
 	return s.explain(machine.Commit(ctx, s.cfg.Log, commandTimeout, cmd))
-}
-
-// outcomeErr returns why a command was not committed, or was refused.
-func outcomeErr(out *pb.Outcome, err error) error {
-	return cmp.Or(err, machine.OutcomeErr(out))
 }
 
 // explain turns a time-out without a quorum into the reason for it.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,7 +153,8 @@ func (s *clusterService) handOver(ctx context.Context, to cluster.NodeID) error 
 }
 
 func (s *clusterService) commit(ctx context.Context, cmd *pb.Command) error {
-	return outcomeErr(s.cfg.Log.Do(ctx, cmd))
+	out, err := s.cfg.Log.Do(ctx, cmd)
+	return cmp.Or(err, machine.OutcomeErr(out))
 }
 
 // retriable marks a failure of Raft whose outcome is unknown, so that the caller tries

@@ -83,7 +83,8 @@ func (s *returnService) readmit(ctx context.Context, req *pb.ReturnRequest) (*pb
 	if !m.GetFollower() && m.GetWish() == "" && s.join.follower(&pb.JoinRequest{NodeId: m.GetId()}) {
 		m.Follower, m.Standby = true, true
 	}
-	switch err := outcomeErr(log.Do(ctx, &pb.Command{Do: &pb.Command_ReadmitMember{ReadmitMember: &pb.ReadmitMember{Member: m}}})); {
+	readmit := &pb.Command{Do: &pb.Command_ReadmitMember{ReadmitMember: &pb.ReadmitMember{Member: m}}}
+	switch err := machine.Commit(ctx, log, joinTimeout, readmit); {
 	case ownPKI && isCode(err, machine.CodeNameTaken):
 		return nil, cluster.ErrNotMember
 	case err != nil && !isCode(err, machine.CodeMemberExists): // then an earlier attempt got through

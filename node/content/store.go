@@ -83,8 +83,9 @@ func (b *Store) drop(ref manifest.BlobRef) {
 }
 
 // Put is the store's, remembered.
-func (b *Store) Put(r io.Reader) (manifest.BlobRef, error) {
-	ref, err := b.Store.Put(r)
+func (b *Store) Put(r io.Reader) (manifest.BlobRef, error) { return b.remember(b.Store.Put(r)) }
+
+func (b *Store) remember(ref manifest.BlobRef, err error) (manifest.BlobRef, error) {
 	if err == nil {
 		b.Touch(ref.Digest)
 	}
@@ -99,11 +100,7 @@ func (b *Store) PutKnown(ref manifest.BlobRef, r io.Reader) error {
 
 // PutWatched is the store's, remembered.
 func (b *Store) PutWatched(r io.Reader, size int64, watch func(*blob.Arrival)) (manifest.BlobRef, error) {
-	ref, err := b.Store.PutWatched(r, size, watch)
-	if err == nil {
-		b.Touch(ref.Digest)
-	}
-	return ref, err
+	return b.remember(b.Store.PutWatched(r, size, watch))
 }
 
 // PutEarly is the store's, remembered as soon as the digest is known.

@@ -62,10 +62,6 @@ func (c Client) requireContent(ctx context.Context, tree string, content deploy.
 	if len(differing) == 0 {
 		return written, nil
 	}
-	what := text.Path(string(differing[0]))
-	if len(differing) > 1 {
-		what += " and " + text.Plural(len(differing)-1, "other path")
-	}
 	return 0, fmt.Errorf("the gateways do not run this deployment, because another revision has changed %s (see `gatesync log %s`)",
-		what, text.Quote(string(differing[0])))
+		andOthers(differing[0], len(differing)-1, "path"), text.Quote(string(differing[0])))
 }

@@ -135,11 +135,14 @@ func (c Client) fetchFor(ctx context.Context, changes []manifest.Committed) (los
 
 // lostContent returns the message for the changes that fetchFor has reported as lost.
 func lostContent(lost []manifest.Committed, rev manifest.Revision) string {
-	what := text.Path(string(lost[0].Path))
-	if len(lost) > 1 {
-		what += " and " + text.Plural(len(lost)-1, "other file")
+	return fmt.Sprintf("no reachable member has the content of %s as of revision %d", andOthers(lost[0].Path, len(lost)-1, "file"), rev)
+}
+
+func andOthers(first manifest.Path, others int, noun string) string {
+	if others == 0 {
+		return text.Path(string(first))
 	}
-	return fmt.Sprintf("no reachable member has the content of %s as of revision %d", what, rev)
+	return text.Path(string(first)) + " and " + text.Plural(others, "other "+noun)
 }
 
 // CopyContent writes content that this node has.
