@@ -127,42 +127,44 @@ func (f *ruleFlags) read(ctx context.Context, cmd *cobra.Command, c pb.LocalClie
 	return res, err
 }
 
+type rulesEdit func(before rules.Set, args []string) (rules.Set, error)
+
 // rulesEditCmd completes a command that changes the cluster's rules by its arguments.
-func (a *app) rulesEditCmd(edit func(rules.Set, []string) (rules.Set, error), cmd *cobra.Command) *cobra.Command {
+func (a *app) rulesEditCmd(edit rulesEdit, cmd *cobra.Command) *cobra.Command {
 	var f ruleFlags
 	f.add(cmd)
 	cmd.Args = countedArgs(1, math.MaxInt, "name at least one rule: "+strings.Join(rules.Keys(), ", "))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.editNode(cmd.Context(), f.dryRun, func(ctx context.Context, c pb.LocalClient) error {
-			res, err := f.read(ctx, cmd, c, &pb.RulesRequest{})
-			if err != nil {
-				return err
-			}
-			old := rules.Find(res.GetRules().GetTrees(), f.tree)
-			args, err := a.typedRules(ctx, c, f.tree, rules.FromProto(old.GetRules()), args)
-			if err != nil {
-				return err
-			}
-			after, err := edit(rules.FromProto(old.GetRules()), args)
-			switch {
-			case err != nil:
-				return usage(cmd, err)
-			case res.GetNotSettable() != "":
-				return errors.New(res.GetNotSettable())
-			}
-			return a.changeRules(ctx, c, f, old, after, args)
+			return a.changeRules(ctx, cmd, c, f, edit, args)
 		})
 	}
 	return a.jsonFlag(cmd)
 }
 
-// changeRules previews new rules, commits them, and waits for the members.
-func (a *app) changeRules(ctx context.Context, c pb.LocalClient, f ruleFlags, old *pb.RuleSet, after rules.Set, args []string) error {
+// changeRules previews new rules, commits them, and waits for the members. It begins again if another change came first.
+func (a *app) changeRules(ctx context.Context, cmd *cobra.Command, c pb.LocalClient, f ruleFlags, edit rulesEdit, typed []string) error {
+	res, err := f.read(ctx, cmd, c, &pb.RulesRequest{})
+	if err != nil {
+		return err
+	}
+	old := rules.Find(res.GetRules().GetTrees(), f.tree)
+	before := rules.FromProto(old.GetRules())
+	args, err := a.typedRules(ctx, c, f.tree, before, typed)
+	if err != nil {
+		return err
+	}
+	after, err := edit(before, args)
+	switch {
+	case err != nil:
+		return usage(cmd, err)
+	case res.GetNotSettable() != "":
+		return errors.New(res.GetNotSettable())
+	}
 	preview, err := c.Rules(ctx, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{Preview: &pb.RuleSet{Tree: f.tree, Rules: after.Proto()}}})
 	if err != nil {
 		return err
 	}
-	before := rules.FromProto(old.GetRules())
 	change := newRulesChange(f.tree, before, after, preview.GetReports())
 	change.Overrides = overridesOf(preview.GetReports(), f.tree, before, after, args)
 	a.showRulesPreview(change, f.dryRun)
@@ -171,9 +173,13 @@ func (a *app) changeRules(ctx context.Context, c pb.LocalClient, f ruleFlags, ol
 	}
 	set, err := c.SetRules(ctx, &pb.PutRules{Tree: f.tree, Rules: after.Proto(), Expected: old.GetVersion(), Author: a.person()})
 	if err != nil {
+		if now, _ := c.Rules(ctx, &pb.RulesRequest{}); rules.Find(now.GetRules().GetTrees(), f.tree).GetVersion() > old.GetVersion() {
+			fmt.Fprintln(a.textOut(), "the rules were changed meanwhile, so this command begins again")
+			return a.changeRules(ctx, cmd, c, f, edit, typed)
+		}
 		return err
 	}
-	res, err := c.Rules(ctx, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{AwaitVersion: set.GetVersion()}})
+	res, err = c.Rules(ctx, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{AwaitVersion: set.GetVersion()}})
 	if err != nil {
 		return fmt.Errorf("the rules were changed, but it is unknown which nodes follow them: %w", err)
 	}
