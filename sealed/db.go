@@ -189,7 +189,7 @@ func (d *DB) CopyTo(file string) error {
 }
 
 // Guard turns the panics that bbolt causes on a damaged file into a *DamagedError. This includes reading after
-// the end of the memory map. A timeout of the file lock becomes ErrInUse.
+// the end of the memory map. A timeout of the file lock also matches ErrInUse.
 func Guard(file string, fn func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -198,7 +198,7 @@ func Guard(file string, fn func() error) (err error) {
 		}
 	}()
 	if err = fn(); errors.Is(err, bbolterrors.ErrTimeout) {
-		return fmt.Errorf("%s: %w", file, ErrInUse)
+		return fmt.Errorf("%s: %w (%w)", file, ErrInUse, err)
 	}
 	return err
 }
