@@ -40,7 +40,7 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 			h, alive := g.Peers.Last(m.ID)
 			states, of.Alive, of.Said = h.State.GetTrees(), alive && !h.State.GetVisit(), h.At
 			of.drained = h.State.GetDrained()
-			of.Lost = !alive && g.Now().Sub(silentSince(h.At, since)) > lostTimeout(r)
+			of.Lost = !alive && g.Now().Sub(lists.Latest(h.At, since)) > lostTimeout(r)
 		}
 		state := lists.Named(states, tree)
 		if state != nil {

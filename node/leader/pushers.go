@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -137,7 +138,7 @@ func (p *TargetPushers) candidate(id cluster.NodeID, since time.Time) Pusher {
 		return Pusher{ID: id, Alive: !p.Visit, Dead: p.Visit}
 	}
 	h, alive := p.Peers.Last(id)
-	c := Pusher{ID: id, Dead: p.Now().Sub(silentSince(h.At, since)) > pusherDeadTimeout}
+	c := Pusher{ID: id, Dead: p.Now().Sub(lists.Latest(h.At, since)) > pusherDeadTimeout}
 	c.Alive = alive && h.State.GetRaft() && !h.State.GetVisit()
 	if h.State.GetContent()+maxCompleteLag < uint64(p.Log.Revision()) {
 		c.Load = laggingLoad

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -69,5 +70,5 @@ func (s *VoterControl) setSeat(ctx context.Context, id cluster.NodeID, role clus
 // counts although it has not answered yet. Any node may ask.
 func (s *VoterControl) HoldsSeat(m cluster.Member) bool {
 	since := s.Peers.SilentSince(m.ID)
-	return since.IsZero() || !s.Policy().dead(Standing{Dead: s.Now().Sub(silentSince(since, s.listed(m)))})
+	return since.IsZero() || !s.Policy().dead(Standing{Dead: s.Now().Sub(lists.Latest(since, s.listed(m)))})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
@@ -66,7 +67,7 @@ func (s *StewardControl) life(tree string, id cluster.NodeID, since time.Time) L
 		return Life{Dead: true}
 	}
 	h, alive := s.Peers.Last(id)
-	l := Life{Alive: alive, Dead: time.Since(silentSince(h.At, since)) > stewardDeadTimeout}
+	l := Life{Alive: alive, Dead: time.Since(lists.Latest(h.At, since)) > stewardDeadTimeout}
 	if !alive {
 		return l
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
@@ -84,9 +83,4 @@ func commitAsLeader(ctx context.Context, log seatLog, cmd *pb.Command) error {
 	cmd.Format = log.Format()
 	out, _, err := log.ApplyLocal(ctx, cmd)
 	return cmp.Or(err, machine.OutcomeErr(out))
-}
-
-// silentSince returns the time from which a member counts as silent. heard is when it last answered.
-func silentSince(heard, since time.Time) time.Time {
-	return lists.Latest(heard, since)
 }

@@ -127,7 +127,7 @@ func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways [
 		t.noteLastChance(r, &gateways[i], &s)
 		seen[g.ID] = s
 		// Silence from before the change does not count, because a node that returns may commit before its first heartbeat.
-		gateways[i].Lost = g.Lost && now.Sub(s.begun) > timeout || now.Sub(silentSince(s.alive, since)) > timeout
+		gateways[i].Lost = g.Lost && now.Sub(s.begun) > timeout || now.Sub(lists.Latest(s.alive, since)) > timeout
 	}
 	t.noteRemovals(r, members)
 	t.seen, t.names = seen, map[string]string{}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -235,7 +236,7 @@ func (s *VoterControl) standings(after time.Time) []Standing {
 			if !heard {
 				delete(s.first, m.ID)
 			}
-			st.Dead = s.Now().Sub(silentSince(silentSince(h.At, s.since), s.listed(m)))
+			st.Dead = s.Now().Sub(lists.Latest(h.At, s.since, s.listed(m)))
 		}
 		out[i] = st
 	}
