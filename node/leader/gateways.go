@@ -53,7 +53,7 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 			of.Alive = false
 			all = append(all, of)
 		default:
-			bystander = bystander || of.serves()
+			bystander = bystander || of.mayServe() || of.Said.IsZero() && !m.Witness
 		}
 	}
 	for i := range all {
