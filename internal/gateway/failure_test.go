@@ -61,3 +61,27 @@ func TestOnlyAReloadWithoutEditsClearsTheirBlame(t *testing.T) {
 		}
 	}
 }
+
+func TestFailureOfTheProbeBeforeAReload(t *testing.T) {
+	for name, tc := range map[string]struct {
+		booted  bool
+		process Process
+		want    manifest.Revision
+	}{
+		"it still runs the old files": {process: Running, want: 1},
+		"it has booted with the new":  {booted: true, process: Running, want: 2},
+		"it has not started yet":      {booted: true, process: Stopped, want: 1},
+	} {
+		b := newFixture(t)
+		b.place(1)
+		b.pass(time.Minute, Apply, Health)
+		b.place(2)
+		if tc.booted {
+			b.restart(b.Record())
+		}
+		b.Probed(b.now, Run{Process: tc.process})
+		if f := b.Record().Failure; f.Revision != tc.want || f.ByChange {
+			t.Errorf("%s: got %+v, want revision %d and no recall", name, f, tc.want)
+		}
+	}
+}
