@@ -68,7 +68,7 @@ func (t *Tracker) Probed(now time.Time, result Run) {
 		}
 	case !r.Failure.Lasts():
 		r.Failure = Failure{Since: now, Revision: r.Loaded.Revision, Process: result.Process, ByChange: t.editsRead}
-		if !t.seenHealthy && r.Healthy.Generation > 0 && result.Process == Running {
+		if !t.seenHealthy && r.Healthy.Generation > 0 && result.Process != Stopped {
 			r.Failure.Revision = r.Placed.Revision // it may have booted with these files
 		}
 	}

@@ -70,6 +70,7 @@ func TestFailureOfTheProbeBeforeAReload(t *testing.T) {
 	}{
 		"it still runs the old files": {process: Running, want: 1},
 		"it has booted with the new":  {booted: true, process: Running, want: 2},
+		"its process is unknown":      {booted: true, want: 2},
 		"it has not started yet":      {booted: true, process: Stopped, want: 1},
 	} {
 		b := newFixture(t)

@@ -157,7 +157,7 @@ func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool 
 	if !g.Alive {
 		return true
 	}
-	othersServe := g.bystander || slices.ContainsFunc(gateways, func(o Gateway) bool { return o.ID != g.ID && o.mayServe() })
+	othersServe := g.bystander || slices.ContainsFunc(gateways, func(o Gateway) bool { return o.ID != g.ID && o.serves() })
 	tries := func(o Gateway) bool {
 		return r.UpTo(o.ID) > r.Base && o.canTry() && (!t.seen[o.ID].drained || o.Failed == "")
 	}
@@ -172,10 +172,13 @@ func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool 
 
 // canTry reports whether the health of a gateway will say something about a change.
 func (g Gateway) canTry() bool {
-	return g.Alive && g.mayServe() && !g.abstains && (!g.Held && g.Waits == "" || g.Failed != "")
+	return g.serves() && !g.abstains && (!g.Held && g.Waits == "" || g.Failed != "")
 }
 
-func (g Gateway) mayServe() bool { return g.hooked && !g.failedBefore }
+// needsSubstitute reports whether a gateway cannot try a change, while a member that the leader cannot choose now perhaps could.
+func (g Gateway) needsSubstitute() bool { return g.Alive && g.hooked && !g.canTry() && g.bystander }
+
+func (g Gateway) serves() bool { return g.Alive && g.hooked && !g.failedBefore }
 
 // trouble says why a gateway does not vouch for a change, and how long that may last. It returns "" if it still may.
 func (g Gateway) trouble() (why string, grace time.Duration) {

@@ -30,7 +30,7 @@ type Gateways struct {
 // stays among them when it is held, stops or no longer reports the tree, so that no other member
 // takes its place. A member counts as silent from since on at the earliest.
 func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Gateway) {
-	bystander := false
+	bystander, silent := false, false
 	for _, m := range g.Members() {
 		of := Gateway{ID: string(m.ID), Name: m.Name, Alive: true, Said: g.Now()}
 		var states []*pb.TreeState
@@ -46,6 +46,7 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 		if state != nil {
 			of.noteFailure(state, r)
 		}
+		silent = silent || !m.Witness && len(states) == 0 || !of.Alive && of.hooked && !of.failedBefore
 		switch {
 		case state != nil && of.judge(state, r):
 			all = append(all, of)
@@ -53,11 +54,12 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 			of.Alive = false
 			all = append(all, of)
 		default:
-			bystander = bystander || of.mayServe() || of.Said.IsZero() && !m.Witness
+			bystander = bystander || of.serves()
 		}
 	}
+	alone := lists.Count(all, func(g Gateway) bool { return g.Alive && g.hooked }) <= 1 // a second one serves, or needs a repair
 	for i := range all {
-		all[i].bystander = bystander
+		all[i].bystander = bystander || silent && alone
 	}
 	return all
 }

@@ -47,7 +47,7 @@ type Gateway struct {
 	awaitsWriter bool // its reload waits for an unfinished local edit
 	recalls      bool // it fails with a change that it has received, which is to be taken back
 	drained      bool
-	bystander    bool // a member that takes no part now may serve, even if it was never heard; it gets the change later
+	bystander    bool // a member that is silent or takes no part may serve, and gets the change later
 }
 
 // RolloutStep is a decision about a rollout. Action is 0 if there is nothing to do.

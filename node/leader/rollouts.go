@@ -78,6 +78,8 @@ func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
 			c.takeBack(ctx, v, RolloutStep{Action: machine.RolloutRevert, Why: r.Why})
 		case c.isSuperseded(v, gateways) && !t.hasMoved(r): // two gateways would try the change
 			c.regroup(ctx, v)
+		case c.Now().Sub(since) < gatewayLostTimeout && slices.ContainsFunc(gateways, Gateway.needsSubstitute):
+			// A new leader may not have heard that gateway yet, and would send the change to all nodes untried.
 		default:
 			c.advance(ctx, v, t.next(r, gateways, c.Now()))
 		}
@@ -258,16 +260,9 @@ func (c *RolloutControl) logStep(v manifest.View, step RolloutStep, err error) {
 func (c *RolloutControl) secure(ctx context.Context, v manifest.View, changes []manifest.Change) ([]*pb.Receipt, error) {
 	ctx, cancel := context.WithTimeout(ctx, revertContentTimeout)
 	defer cancel()
-	var all, missing []manifest.BlobRef
-	for _, ch := range changes {
-		if !ch.New.HasContent() {
-			continue
-		}
-		all = append(all, ch.New.Blob())
-		if !c.Has(ch.New.Digest) {
-			missing = append(missing, ch.New.Blob())
-		}
-	}
+	files := lists.Filter(changes, func(ch manifest.Change) bool { return ch.New.HasContent() })
+	all := lists.Map(files, func(ch manifest.Change) manifest.BlobRef { return ch.New.Blob() })
+	missing := lists.Filter(all, func(b manifest.BlobRef) bool { return !c.Has(b.Digest) })
 	if len(all) == 0 {
 		return nil, nil
 	}
