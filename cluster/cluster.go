@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // NodeID names one daemon. It survives a change of address and ends with the data
@@ -130,10 +132,7 @@ func (e *unknownError) As(target any) bool { return errors.As(e.err, target) }
 
 // Find returns the member with an id, and reports whether there is one.
 func Find(members []Member, id NodeID) (Member, bool) {
-	if i := slices.IndexFunc(members, func(m Member) bool { return m.ID == id }); i >= 0 {
-		return members[i], true
-	}
-	return Member{}, false
+	return lists.Find(members, func(m Member) bool { return m.ID == id })
 }
 
 // Votes reports whether the member is a voter.

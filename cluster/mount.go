@@ -1,6 +1,10 @@
 package cluster
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+)
 
 // NodeNonce is a nonce that a node has written beside the directory of its tree.
 type NodeNonce struct {
@@ -43,22 +47,12 @@ type Shares struct {
 
 // Of returns the report of a node, or false if there is none.
 func (s Shares) Of(id NodeID) (MountReport, bool) {
-	for _, g := range s.Sightings {
-		if g.Node == id {
-			return g, true
-		}
-	}
-	return MountReport{}, false
+	return lists.Find(s.Sightings, func(g MountReport) bool { return g.Node == id })
 }
 
 // MountOf returns the mount of a node, or false if it is on none.
 func (s Shares) MountOf(id NodeID) (Mount, bool) {
-	for _, m := range s.Mounts {
-		if slices.Contains(m.Members, id) {
-			return m, true
-		}
-	}
-	return Mount{}, false
+	return lists.Find(s.Mounts, func(m Mount) bool { return slices.Contains(m.Members, id) })
 }
 
 // SameDirectory reports whether a and b can each read the current nonce of the other. Then they have

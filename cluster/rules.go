@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // Rules decide which files of a tree are replicated, and in which order they are
@@ -39,10 +41,10 @@ func (r Rules) Differs(common Rules) string {
 	if r.preset() != common.preset() {
 		parts = append(parts, "preset "+r.preset()+" instead of "+common.preset())
 	}
-	if more := without(r.Ignore, common.Ignore); len(more) > 0 {
+	if more := lists.Without(r.Ignore, common.Ignore); len(more) > 0 {
 		parts = append(parts, "also ignore "+strings.Join(more, " "))
 	}
-	if less := without(common.Ignore, r.Ignore); len(less) > 0 {
+	if less := lists.Without(common.Ignore, r.Ignore); len(less) > 0 {
 		parts = append(parts, "no ignore "+strings.Join(less, " "))
 	}
 	// The order matters only if a pattern makes an exception of an earlier one.
@@ -55,10 +57,5 @@ func (r Rules) Differs(common Rules) string {
 
 // With returns r with further patterns.
 func (r Rules) With(patterns []string) Rules {
-	return Rules{Preset: r.preset(), Ignore: slices.Concat(r.Ignore, without(patterns, r.Ignore))}
-}
-
-// without returns the patterns of a that b does not have.
-func without(a, b []string) []string {
-	return slices.DeleteFunc(slices.Clone(a), func(p string) bool { return slices.Contains(b, p) })
+	return Rules{Preset: r.preset(), Ignore: slices.Concat(r.Ignore, lists.Without(patterns, r.Ignore))}
 }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -148,13 +149,7 @@ func (p *Push) checkStored(blobs []manifest.BlobRef) ([]manifest.BlobRef, error)
 
 // otherNodes returns nodes without self and without duplicates.
 func otherNodes(nodes []cluster.NodeID, self cluster.NodeID) []cluster.NodeID {
-	var out []cluster.NodeID
-	for _, n := range nodes {
-		if n != self && !slices.Contains(out, n) {
-			out = append(out, n)
-		}
-	}
-	return out
+	return lists.Without(lists.AppendNew(nil, nodes...), []cluster.NodeID{self})
 }
 
 // laneBatches are the batches that go through one lane.

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -34,13 +35,13 @@ func (s *Store) Close() error {
 func (s *Store) close() error {
 	s.handOver()
 	s.endLife()
-	within(drainTimeout, s.inside.Close)
+	await.Within(drainTimeout, s.inside.Close) // a late call ends when Raft ends
 	stopping := s.raft.Shutdown()
 	// The connections are closed now, because Raft would only close them at its
 	// end, and it may wait for another node until then.
 	s.transport.CloseStreams()
 	_ = s.transport.Close()
-	stopped := within(stopTimeout, func() {
+	stopped := await.Within(stopTimeout, func() {
 		_ = stopping.Error() // always nil
 		s.stream.wait()
 		s.running.Wait()
@@ -119,21 +120,5 @@ func (s *Store) transferTo(id cluster.NodeID) error {
 		if wait.For(s.life, pause) != nil {
 			return ErrClosed
 		}
-	}
-}
-
-// within runs f and reports whether it returned in time. If not, f continues in
-// its goroutine. All uses end when Raft ends.
-func within(limit time.Duration, f func()) bool {
-	back := make(chan struct{})
-	go func() {
-		defer close(back)
-		f()
-	}()
-	select {
-	case <-back:
-		return true
-	case <-time.After(limit):
-		return false
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/realpath"
 )
 
 // Mount is the kernel's description of one mount. Reading it needs no call into the mounted file
@@ -46,7 +48,7 @@ func mountIn(mountinfo, path string) (Mount, error) {
 		if err != nil {
 			return Mount{}, err
 		}
-		if len(m.Point) >= len(best.Point) && under(path, m.Point) && !boundOntoItself(m, all) {
+		if len(m.Point) >= len(best.Point) && realpath.Within(path, m.Point) && !boundOntoItself(m, all) {
 			best = m
 		}
 		all = append(all, m)
@@ -62,13 +64,9 @@ func mountIn(mountinfo, path string) (Mount, error) {
 // They say nothing about whether a file system is mounted there.
 func boundOntoItself(m Mount, earlier []Mount) bool {
 	return slices.ContainsFunc(earlier, func(e Mount) bool {
-		return m.Root != "/" && m.Major == e.Major && m.Minor == e.Minor && under(m.Root, e.Root) &&
+		return m.Root != "/" && m.Major == e.Major && m.Minor == e.Minor && realpath.Within(m.Root, e.Root) &&
 			filepath.Join(e.Point, strings.TrimPrefix(m.Root, e.Root)) == m.Point
 	})
-}
-
-func under(path, point string) bool {
-	return point == "/" || path == point || strings.HasPrefix(path, point+"/")
 }
 
 // ParseMount reads a line of /proc/self/mountinfo (proc(5)): id, parent, major:minor, root, point, options,

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -49,9 +50,9 @@ func submountsIn(mountinfo, dir string) (inside []Mount) {
 		if err != nil || m.Point == "/" {
 			continue
 		}
-		inside = slices.DeleteFunc(inside, func(hidden Mount) bool { return under(hidden.Point, m.Point) })
+		inside = slices.DeleteFunc(inside, func(hidden Mount) bool { return realpath.Within(hidden.Point, m.Point) })
 		served := slices.Contains([]string{"nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.glusterfs"}, m.Type)
-		if served && m.Point != dir && under(m.Point, dir) && strings.HasPrefix(m.Own, "rw") {
+		if served && m.Point != dir && realpath.Within(m.Point, dir) && strings.HasPrefix(m.Own, "rw") {
 			inside = append(inside, Mount{ID: m.ID, Point: m.Point, Source: m.Source})
 		}
 	}

@@ -3,6 +3,8 @@ package probe
 import (
 	"errors"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // stepTimeout is the time after which a call into a filesystem counts as hung.
@@ -15,17 +17,10 @@ var errHung = errors.New("no answer")
 // that hangs keeps its goroutine.
 func within[T any](d time.Duration, fn func() (T, error)) (T, error) {
 	var v T
-	ch := make(chan error, 1) // has room for a late answer, which is dropped
-	go func() {
-		var err error
-		v, err = fn()
-		ch <- err
-	}()
-	select {
-	case err := <-ch:
+	var err error
+	if await.Within(d, func() { v, err = fn() }) {
 		return v, err
-	case <-time.After(d):
-		var none T
-		return none, errHung
 	}
+	var none T
+	return none, errHung
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -106,7 +107,7 @@ func number(s string) uint64 {
 // those with the longest mount point.
 func mountOf(mounts []doctor.Mount, path string) (found doctor.Mount) {
 	for _, m := range mounts {
-		if contains(m.Point, path) && len(m.Point) >= len(found.Point) {
+		if realpath.Within(path, m.Point) && len(m.Point) >= len(found.Point) {
 			found = m
 		}
 	}
@@ -115,11 +116,5 @@ func mountOf(mounts []doctor.Mount, path string) (found doctor.Mount) {
 
 // inside lists the mounts below a path.
 func inside(mounts []doctor.Mount, path string) []doctor.Mount {
-	return slices.DeleteFunc(slices.Clone(mounts), func(m doctor.Mount) bool { return m.Point == path || !contains(path, m.Point) })
-}
-
-// contains reports whether path is dir or lies in it.
-func contains(dir, path string) bool {
-	dir = strings.TrimSuffix(dir, "/") + "/"
-	return strings.HasPrefix(path+"/", dir)
+	return slices.DeleteFunc(slices.Clone(mounts), func(m doctor.Mount) bool { return m.Point == path || !realpath.Within(m.Point, path) })
 }

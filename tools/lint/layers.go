@@ -27,7 +27,7 @@ var level = map[string]int{
 	"internal/base/smallfile":       0,
 	"internal/base/pieces":          0,
 	"internal/base/tasks":           0,
-	"internal/base/lists":           0,
+	"internal/base/lists":           -1,
 	"internal/base/atomicfile":      0,
 	"internal/policy/fullpath":      1,
 	"internal/policy/tempname":      0,

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/top"
+	"github.com/gatesync/gatesync/transport"
 )
 
 // escapingWriter replaces control characters with visible escapes. Program.Run puts one in front
@@ -43,22 +43,20 @@ func unescaped(w io.Writer) io.Writer {
 // its value: encoders leave only DEL, C1 and bidirectional controls as they are, and those get JSON's escape.
 func escapeControls(s string) string {
 	needsEscape := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Bidi_Control) && r != '\n' && r != '\t' }
-	if utf8.ValidString(s) && !strings.ContainsFunc(s, needsEscape) {
+	if s = transport.ValidText(s); !strings.ContainsFunc(s, needsEscape) {
 		return s
 	}
 	var b strings.Builder
-	for len(s) > 0 {
-		r, n := utf8.DecodeRuneInString(s)
+	for i, r := range s {
 		switch {
-		case strings.HasPrefix(s, "\r\n"): // an ordinary end of a line
-		case r == utf8.RuneError && n == 1, needsEscape(r) && r < ' ':
-			fmt.Fprintf(&b, `\x%02x`, s[0])
+		case strings.HasPrefix(s[i:], "\r\n"): // an ordinary end of a line
+		case needsEscape(r) && r < ' ':
+			fmt.Fprintf(&b, `\x%02x`, r)
 		case needsEscape(r):
 			fmt.Fprintf(&b, `\u%04x`, r)
 		default:
-			b.WriteString(s[:n])
+			b.WriteRune(r)
 		}
-		s = s[n:]
 	}
 	return b.String()
 }

@@ -146,3 +146,18 @@ func Each[T any](ctx context.Context, items []T, fn func(context.Context, T) err
 	}
 	return calls.Wait()
 }
+
+// Within runs f and reports whether it returned in time. If not, f continues in its goroutine.
+func Within(limit time.Duration, f func()) bool {
+	back := make(chan struct{})
+	go func() {
+		defer close(back)
+		f()
+	}()
+	select {
+	case <-back:
+		return true
+	case <-time.After(limit):
+		return false
+	}
+}

@@ -60,3 +60,8 @@ func Latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Ti
 
 // Earliest returns the earliest of one or more times.
 func Earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
+
+// Without returns the items of a that b does not have.
+func Without[T comparable](a, b []T) []T {
+	return slices.DeleteFunc(slices.Clone(a), func(item T) bool { return slices.Contains(b, item) })
+}

@@ -22,3 +22,8 @@ func Of(path string) string {
 	}
 	return filepath.Join(Of(dir), name)
 }
+
+// Within reports whether path is dir or lies below it. It compares the text, so neither should have links.
+func Within(path, dir string) bool {
+	return dir == "/" || strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/")
+}

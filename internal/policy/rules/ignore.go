@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -26,8 +27,8 @@ func Updated(cluster Set, reported *pb.TreeRules) *pb.TreeRules {
 		preset = cmp.Or(valid.Value(Preset), preset)
 	}
 	patterns := reported.GetIgnore()
-	if len(without(valid[Ignore], patterns)) > 0 {
-		patterns = slices.Concat(valid[Ignore], without(patterns, valid[Ignore]))
+	if len(lists.Without(valid[Ignore], patterns)) > 0 {
+		patterns = slices.Concat(valid[Ignore], lists.Without(patterns, valid[Ignore]))
 	}
 	return &pb.TreeRules{Tree: reported.GetTree(), Preset: preset, Ignore: patterns}
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -48,7 +49,7 @@ func Merge(cluster, own Set) Set {
 			}
 		}
 	}
-	patterns := slices.Concat(without(merged[Ignore], own[Ignore]), own[Ignore])
+	patterns := slices.Concat(lists.Without(merged[Ignore], own[Ignore]), own[Ignore])
 	maps.Copy(merged, own)
 	if len(patterns) > 0 {
 		merged[Ignore] = patterns
@@ -103,7 +104,7 @@ func withRules(t config.Tree, guard config.Guard, s Set) config.Tree {
 func Inherit(cluster, own Set) Set {
 	rest := own.clone()
 	maps.DeleteFunc(rest, func(key string, _ []string) bool { return cluster[key] != nil })
-	rest[Ignore] = without(own[Ignore], cluster[Ignore])
+	rest[Ignore] = lists.Without(own[Ignore], cluster[Ignore])
 	return rest.clone()
 }
 
@@ -121,8 +122,9 @@ func ForJoiner(common *pb.TreeRules, cluster, own Set, history []*pb.RuleChange)
 	if slices.Contains(was[Preset], preset) {
 		preset = own.Value(Preset)
 	}
-	logged := slices.Concat(cluster[Ignore], without(was[Ignore], own[Ignore]))
-	return &pb.TreeRules{Tree: common.GetTree(), Preset: cmp.Or(cluster.Value(Preset), preset), Ignore: without(common.GetIgnore(), logged)}
+	logged := slices.Concat(cluster[Ignore], lists.Without(was[Ignore], own[Ignore]))
+	ignore := lists.Without(common.GetIgnore(), logged)
+	return &pb.TreeRules{Tree: common.GetTree(), Preset: cmp.Or(cluster.Value(Preset), preset), Ignore: ignore}
 }
 
 // ForBackup returns the presets and patterns that the settings of a node have.

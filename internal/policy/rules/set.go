@@ -105,7 +105,7 @@ func (s Set) Edit(assignments []string) (Set, error) {
 		case !isList(name), key == name && !replaced[name]:
 			next[name], replaced[name] = []string{value}, true
 		case key == name+"-":
-			next[name] = without(next[name], []string{value})
+			next[name] = lists.Without(next[name], []string{value})
 		case !slices.Contains(next[name], value):
 			next[name] = append(next[name], value)
 		}
@@ -213,19 +213,14 @@ func Diff(before, after Set) []string {
 }
 
 func diffPatterns(key string, was, is []string) (lines []string) {
-	for _, p := range without(was, is) {
+	for _, p := range lists.Without(was, is) {
 		lines = append(lines, key+": remove "+p)
 	}
-	for _, p := range without(is, was) {
+	for _, p := range lists.Without(is, was) {
 		lines = append(lines, key+": add "+p)
 	}
 	if lines == nil {
 		return []string{key + ": reorder to " + strings.Join(is, " ")}
 	}
 	return lines
-}
-
-// without returns the patterns of a that b does not have.
-func without(a, b []string) []string {
-	return slices.DeleteFunc(slices.Clone(a), func(p string) bool { return slices.Contains(b, p) })
 }

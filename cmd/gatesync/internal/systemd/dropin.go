@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 )
 
 // Place is a directory of the settings.
@@ -118,7 +119,7 @@ func (l Layout) parentOr(dir string) string {
 // if that is harmless. systemd examines each path at the start, and would wait for a mount that hangs.
 func (l Layout) aboveRemote(path string) string {
 	for _, point := range l.Remote {
-		if parent := filepath.Dir(point); within(path, point) && l.harmless(parent) {
+		if parent := filepath.Dir(point); realpath.Within(path, point) && l.harmless(parent) {
 			path = parent
 		}
 	}
@@ -141,7 +142,7 @@ func (l Layout) harmless(dir string) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(l.Homes, func(home string) bool { return within(home, dir) })
+	return !slices.ContainsFunc(l.Homes, func(home string) bool { return realpath.Within(home, dir) })
 }
 
 // usesTmp reports whether PrivateTmp= would hide a directory, or a link to it.
@@ -154,11 +155,6 @@ func (l Layout) usesTmp() bool {
 
 func tmpDirs() []string { return []string{"/tmp", "/var/tmp"} }
 
-// within reports whether path is dir or lies below it.
-func within(path, dir string) bool {
-	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
-}
-
 func withinAny(path string, dirs ...string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) })
+	return slices.ContainsFunc(dirs, func(dir string) bool { return realpath.Within(path, dir) })
 }
