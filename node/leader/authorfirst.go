@@ -175,9 +175,6 @@ func (g Gateway) canTry() bool {
 	return g.serves() && !g.abstains && (!g.Held && g.Waits == "" || g.Failed != "")
 }
 
-// needsSubstitute reports whether a gateway cannot try a change, while a member that the leader cannot choose now perhaps could.
-func (g Gateway) needsSubstitute() bool { return g.Alive && g.hooked && !g.canTry() && g.bystander }
-
 func (g Gateway) serves() bool { return g.Alive && g.hooked && !g.failedBefore }
 
 // trouble says why a gateway does not vouch for a change, and how long that may last. It returns "" if it still may.

@@ -36,7 +36,8 @@ type RolloutControl struct {
 	Logger *slog.Logger
 	Now    func() time.Time
 
-	trials map[string]*trial // by tree
+	trials  map[string]*trial // by tree
+	started time.Time         // when Run began
 }
 
 // rolloutLog is what RolloutControl needs of the log.
@@ -51,6 +52,7 @@ type rolloutLog interface {
 
 // Run works until ctx ends.
 func (c *RolloutControl) Run(ctx context.Context) error {
+	c.started = c.Now()
 	return eachTerm(ctx, c.Self, c.Log, c.Now, c.Step)
 }
 
@@ -71,6 +73,7 @@ func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
 		trials[tree.Name] = t
 		commits, _ := c.Log.Since(tree.Name, t.read) // the history is not trimmed behind a rollout
 		t.note(commits, r.Newest)
+		t.noteTerm(c.started, since, c.Now())
 		gateways := t.observe(r, c.Log.Members(), c.Gateways.Of(tree.Name, r, since), since, c.Now())
 		switch {
 		case since.IsZero():
@@ -78,22 +81,15 @@ func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
 			c.takeBack(ctx, v, RolloutStep{Action: machine.RolloutRevert, Why: r.Why})
 		case c.isSuperseded(v, gateways) && !t.hasMoved(r): // two gateways would try the change
 			c.regroup(ctx, v)
-		case c.Now().Sub(since) < gatewayLostTimeout && slices.ContainsFunc(gateways, Gateway.needsSubstitute):
-			// A new leader may not have heard that gateway yet, and would send the change to all nodes untried.
 		default:
-			c.advance(ctx, v, t.next(r, gateways, c.Now()))
+			if step := t.next(r, gateways, c.Now()); step.Action == machine.RolloutReturn {
+				c.takeBack(ctx, v, step)
+			} else if step.Action != 0 {
+				c.logStep(v, step, c.steer(ctx, v.Tree, r.Epoch, step, nil))
+			}
 		}
 	}
 	c.trials = trials
-}
-
-// advance commits a step, if there is one.
-func (c *RolloutControl) advance(ctx context.Context, v manifest.View, step RolloutStep) {
-	if step.Action == machine.RolloutReturn {
-		c.takeBack(ctx, v, step)
-	} else if step.Action != 0 {
-		c.logStep(v, step, c.steer(ctx, v.Tree, v.Rollout.Epoch, step, nil))
-	}
 }
 
 // recall takes back a change that has passed its trial, and has then broken a gateway that received it.

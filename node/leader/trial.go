@@ -36,6 +36,9 @@ type trial struct {
 
 	grace      time.Duration // for the present kind of trouble
 	graceSince time.Time
+
+	leadsSince  time.Time
+	interrupted manifest.Revision // the newest change from before this node's start
 }
 
 // revert is a revision that restored the files of a proven revision.
@@ -209,6 +212,7 @@ func (t *trial) next(r manifest.Rollout, gateways []Gateway, now time.Time) Roll
 	var step RolloutStep
 	switch deciding := t.withoutExcused(r, gateways); {
 	case r.State != manifest.RolloutRunning:
+		t.interrupted = 0 // a person decides
 		step = NextRollout(r, gateways, 0)
 	case r.Rules.AuthorFirst:
 		step = t.nextAuthorFirst(r, gateways, now)
@@ -216,6 +220,9 @@ func (t *trial) next(r manifest.Rollout, gateways []Gateway, now time.Time) Roll
 		step.Action = machine.RolloutFinish // no gateway can try the change, and it may be their repair
 	default:
 		step = NextRollout(r, deciding, wellFor(r, deciding, t.wellSince, now))
+	}
+	if step.Action == machine.RolloutFinish && proven < r.Newest && !slices.ContainsFunc(gateways, Gateway.canTry) {
+		step = t.untried(r, gateways, now)
 	}
 	if len(t.removed) > 0 && r.State == manifest.RolloutRunning {
 		first := slices.Min(slices.Collect(maps.Keys(t.removed)))
@@ -227,6 +234,30 @@ func (t *trial) next(r manifest.Rollout, gateways []Gateway, now time.Time) Roll
 		step.Action = machine.RolloutPause
 		step.Why += fmt.Sprintf("; taking it back would also undo changes that have passed: to keep them, run "+
 			"`gatesync rollback --tree %s %d` and then `gatesync rollout resume`", t.tree, proven)
+	}
+	return step
+}
+
+// noteTerm looks for an interrupted change. It does so only early in a term, because an author's clock may be slow.
+func (t *trial) noteTerm(started, since, now time.Time) {
+	t.leadsSince = since
+	if n := len(t.commits); n > 0 && now.Sub(since) < gatewayLostTimeout && time.Unix(0, t.commits[n-1].Time).Before(started) {
+		t.interrupted = t.read
+	}
+}
+
+// untried returns the step for a change that no gateway can try. It goes to all nodes as their repair once the leader has
+// had time to hear them. But after a power cut, gateways are down for another reason, so an interrupted change is no repair.
+func (t *trial) untried(r manifest.Rollout, gateways []Gateway, now time.Time) (step RolloutStep) {
+	unheard := slices.ContainsFunc(gateways, func(g Gateway) bool { return g.Alive && g.hooked && g.bystander })
+	down := slices.ContainsFunc(gateways, func(g Gateway) bool { return g.Alive && g.failedBefore })
+	needsTrial := t.interrupted == r.Newest && !t.commits[len(t.commits)-1].Approved && down && (unheard || len(gateways) > 1)
+	switch led := now.Sub(t.leadsSince); {
+	case needsTrial && led >= stopGracePeriod:
+		step = failure(r, "a restart has interrupted its trial, and no gateway has become healthy to try it")
+		step.failed = &fate.Failure{UpTo: fate.Turn(t.commits).UpTo, Gone: true}
+	case !needsTrial && (!unheard || led >= gatewayLostTimeout):
+		step.Action = machine.RolloutFinish
 	}
 	return step
 }
