@@ -53,7 +53,7 @@ func (s *scene) commit(c manifest.Commit) {
 func member(n int, role string, applied uint64) status.MemberStatus {
 	return status.MemberStatus{
 		ID: fmt.Sprint("n-", n), Name: fmt.Sprint("gw", n), Role: role, Address: fmt.Sprintf("10.0.0.%d:7946", n),
-		Alive: true, Applied: applied, Votes: role == "voter" || role == "witness", Version: "1.0.0",
+		Alive: true, Applied: applied, Votes: role == "voter" || role == "witness", Version: "1.1.0",
 	}
 }
 
@@ -88,7 +88,7 @@ func lastHour() *status.LastHour {
 // healthy is a cluster of three gateways with nothing to do.
 func healthy() *scene {
 	s := &scene{status: status.Status{
-		Node:   status.NodeStatus{ID: "n-1", Name: "gw1", Role: "voter", Version: "1.0.0", Started: time.Now().Add(-50 * time.Hour)},
+		Node:   status.NodeStatus{ID: "n-1", Name: "gw1", Role: "voter", Version: "1.1.0", Started: time.Now().Add(-50 * time.Hour)},
 		Leader: "n-2", Quorum: true, CaughtUp: true, Ready: true,
 		Revision: 1204, Members: []status.MemberStatus{member(1, "voter", 1204), member(2, "voter", 1204), member(3, "voter", 1204)},
 		Voters: 3, VotersAlive: 3, Tolerance: 1, Data: status.DataStatus{Path: "/var/lib/gatesync"}, LastHour: lastHour(),
