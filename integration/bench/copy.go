@@ -120,7 +120,9 @@ func (b *sandbox) startSSH() (string, error) {
 		return "", err
 	}
 	_ = os.Mkdir("/run/sshd", 0o755) // it usually exists
-	if _, err := b.start(exec.Command(sshdProgram, "-De", "-f/dev/null", "-h"+key, "-oListenAddress="+addr, "-oPidFile=none",
+
+	emptyHome := "-oSetEnv=HOME=" + b.dir // the start-up files of a shell can take longer than a small copy
+	if _, err := b.start(exec.Command(sshdProgram, "-De", "-f/dev/null", "-h"+key, "-oListenAddress="+addr, "-oPidFile=none", emptyHome,
 		"-oAuthorizedKeysFile="+key+".pub", "-oAuthenticationMethods=publickey", "-oStrictModes=no")); err != nil {
 		return "", err
 	}
