@@ -58,7 +58,10 @@ func (p *Planner) BlamesReceived(now time.Time, t *Tree) (blames, confirmed bool
 		return false, false
 	}
 	mainFirst := t != main && m.Failure.ByChange && (m.Busy() || m.Placed.Revision <= m.Failure.Revision)
-	return true, !mainFirst && t.Tracker.record.WhyFailed() != "" && now.Sub(f.Since) >= recallGracePeriod
+	lasting := t.Tracker.record.WhyFailed() != "" && now.Sub(f.Since) >= recallGracePeriod
+
+	// A trial has its own verdict. If it passes, the leader would still have this report, and would recall the change.
+	return true, lasting && !mainFirst && !p.OnTrial(t)
 }
 
 // TrialState has the fields of pb.GatewayState with these names.
