@@ -166,6 +166,7 @@ func (p *Planner) ProvesNothing(t *Tree) bool {
 type State struct {
 	Generation                                             uint64
 	Released, OnTrial, Edited, Returned, Cleared, Approved bool
+	Held                                                   int
 }
 
 // State returns the present one. workers is the ID of the gateway's Workers now, which may be newer than the last plan.
@@ -176,6 +177,7 @@ func (p *Planner) State(workers int) State {
 	for _, t := range p.Trees {
 		r := t.Tracker.record
 		s.Generation += r.Loaded.Generation
+		s.Held += r.HeldPaths
 		s.Released = s.Released && t.runsReleased()
 		s.Edited = s.Edited || p.hasEdits(t) || r.Loaded.Generation < r.Placed.Generation
 		s.OnTrial = s.OnTrial || p.OnTrial(t)

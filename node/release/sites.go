@@ -36,7 +36,7 @@ func (r probed) Moment() webprobe.Moment {
 	return webprobe.Moment{
 		Load:     webprobe.Load{Worker: worker, Generation: s.Generation},
 		Released: s.Released, OnTrial: s.OnTrial, Edited: s.Edited,
-		Returned: s.Returned, Cleared: s.Cleared, Approved: s.Approved, Purged: r.purged.Load(),
+		Returned: s.Returned, Cleared: s.Cleared, Approved: s.Approved, Purged: r.purged.Load(), Held: s.Held,
 	}
 }
 

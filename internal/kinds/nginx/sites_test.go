@@ -211,6 +211,50 @@ func TestTheTakeBackIsTheLastComparison(t *testing.T) {
 	}
 }
 
+func TestALateComparisonAcquitsTheFirstSuspect(t *testing.T) {
+	const good, bad = "a/80/200", "a/80/502"
+	for other, want := range map[webprobe.Opinion]string{webprobe.Outage: "acquits", webprobe.Works: "fails"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := released(t, filesOf(good, ""), good)
+			f.load(t, filesOf(good, "gzip on; etag off;"), bad, webprobe.Moment{})
+
+			f.other = other
+			if got := wordFor(f.load(t, filesOf(good, "gzip on;"), bad, webprobe.Moment{Returned: true})); got != want {
+				t.Errorf("with opinion %d: %s, want %s", other, got, want)
+			}
+		})
+	}
+}
+
+func TestASiteThatATakeBackDoesNotRestoreAcquits(t *testing.T) {
+	const both, one = "a/80/200 a/81/200", "a/81/200"
+	for without, want := range map[string]string{both: "healthy", one: "acquits"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := released(t, filesOf(both, ""), both)
+			f.load(t, filesOf(one, "gzip on;"), one, webprobe.Moment{Released: true})
+
+			back := f.load(t, filesOf(without, ""), without, webprobe.Moment{Released: true, Returned: true, Cleared: true})
+			if got := wordFor(back); got != want {
+				t.Errorf("%s without the change: %s, want %s", without, got, want)
+			}
+		})
+	}
+}
+
+func TestSitesMayGoWithHeldFiles(t *testing.T) {
+	const both, one = "a/80/200 a/81/200", "a/81/200"
+	for stillHeld, want := range []string{"healthy", "fails"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := released(t, filesOf(one, ""), one)
+			f.load(t, filesOf(both, ""), both, webprobe.Moment{Released: true, Held: 1})
+
+			if got := wordFor(f.load(t, filesOf(one, ""), one, webprobe.Moment{Released: true, Held: stillHeld})); got != want {
+				t.Errorf("with %d held paths: %s, want %s", stillHeld, got, want)
+			}
+		})
+	}
+}
+
 func TestAFailureOutlastsARestartUntilItIsApproved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := released(t, filesOf("a/80/200", ""), "a/80/200")

@@ -158,8 +158,12 @@ func (r *round) conclude(failing []*siteState, opinions map[*siteState]Opinion) 
 		was := s.standing
 		s.standing = m.judge(s, r.at, opinions[s])
 		if was == blamed && r.mayAcquit() {
-			r.acquits = !r.recovered
 			s.standing = excuse(opinions[s])
+		}
+
+		// An outage can also become known while further suspects are on trial.
+		if blamedWrongly := was == blamed && (r.mayAcquit() || r.at.Returned && s.standing == outage); blamedWrongly {
+			r.acquits = !r.recovered
 		}
 		news = news || s.standing != was
 	}

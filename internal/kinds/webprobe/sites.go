@@ -23,6 +23,7 @@ type Moment struct {
 	Returned, Cleared bool
 	Approved          bool // a person has overruled health
 	Purged            bool // the files were removed while the gateway was stopped
+	Held              int  // counts the paths that wait for a decision, such as a joiner's extra files
 }
 
 // Load identifies one reading of the files by the gateway.
@@ -59,6 +60,7 @@ type siteState struct {
 	spoke       bool    // it has answered in its protocol with its released block
 	silent      bool    // it has not, as after `return 444`
 	inherited   bool    // it was blamed with released files before the present load
+	dispensable bool    // it is no loss if the present load lacks it
 }
 
 // sites has the sites of the loaded files, and those of the released files that are gone. It reads no clock or network.
@@ -80,6 +82,7 @@ type sites struct {
 
 	releasedFiles      []string
 	releasedGeneration uint64
+	releasedHeld       int  // see Moment.Held
 	partial            bool // some sites of the released files are not known
 }
 
@@ -88,9 +91,10 @@ func (m *sites) adopt(conf Config, at Moment) {
 	before := slices.Concat(m.all, m.dormant)
 	known := make(map[Site]*siteState, len(before))
 	for _, s := range before {
+		s.inherited = s.standing == blamed && (s.inherited || m.wasRelease)
+		s.dispensable = m.isDispensable(s, at)
 		s.configured = false
 		s.skipped = false
-		s.inherited = s.standing == blamed && (s.inherited || m.wasRelease)
 		known[s.Site] = s
 	}
 
@@ -108,8 +112,8 @@ func (m *sites) adopt(conf Config, at Moment) {
 	}
 	m.dormant = nil
 	for _, s := range before {
-		switch meantToGo := s.inherited || at.Returned && at.Released; {
-		case s.configured, !s.established, meantToGo:
+		switch {
+		case s.configured, !s.established, s.dispensable:
 		case s.path() == "/":
 			all = append(all, s)
 		default:
@@ -131,6 +135,18 @@ func (m *sites) adopt(conf Config, at Moment) {
 	m.onTrial = at.OnTrial
 	m.firstRound = m.round + 1
 	m.judged, m.settled, m.wasRelease = false, false, false
+}
+
+// isDispensable reports whether a site of the last load may be missing from the next one. It may have come from a change
+// that was taken back, or from held files that are gone.
+func (m *sites) isDispensable(s *siteState, next Moment) bool {
+	convictedByAbsence := s.standing == blamed && !s.configured
+	if convictedByAbsence && next.Cleared { // if it stays away, the change was innocent
+		return false
+	}
+
+	discarded := next.Held < m.releasedHeld
+	return s.inherited || next.Released && (next.Returned || discarded)
 }
 
 // settle makes the present load the state with which later ones are compared, once it is released. It reports whether it did.
@@ -162,6 +178,7 @@ func (m *sites) settle(at Moment) bool {
 	m.partial = false
 	m.releasedFiles = m.conf.Files
 	m.releasedGeneration = at.Load.Generation
+	m.releasedHeld = at.Held
 	return true
 }
 
