@@ -1,2 +1,2 @@
-// Package smallfile reads files that have a size limit.
+// Package smallfile reads files that have a size limit, or are known to be small.
 package smallfile

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 )
 
 // The gateways whose masters are recognised.
@@ -37,8 +38,8 @@ type id struct {
 
 // file returns a file of a process, or "" if it cannot be read.
 func (proc procFS) file(pid int, name string) string {
-	text, _ := os.ReadFile(string(proc) + "/" + strconv.Itoa(pid) + "/" + name)
-	return string(text)
+	text, _ := smallfile.Poll(string(proc) + "/" + strconv.Itoa(pid) + "/" + name)
+	return text
 }
 
 // readProcess returns a process, and reports whether it is alive.

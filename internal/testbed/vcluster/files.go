@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/internal/testbed/apim"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -61,8 +62,8 @@ func (n *Node) Files() Files { return n.filesAt(func(dir string) string { return
 func (n *Node) filesAt(seen func(dir string) string) Files {
 	all := Files{}
 	n.walk(seen, func(name, path string) {
-		if content, err := os.ReadFile(path); err == nil {
-			all[name] = strings.TrimPrefix(string(content), apim.Reprint) // a write-back means the same as its original
+		if content, err := smallfile.Poll(path); err == nil {
+			all[name] = strings.TrimPrefix(content, apim.Reprint) // a write-back means the same as its original
 		}
 	})
 	return all
