@@ -127,8 +127,8 @@ func (d *disk) measure(bucket, key, stored []byte) error {
 	return nil
 }
 
-// verify reads every entry once, and whether they are all. A cut that a crash
-// interrupted is finished.
+// verify checks that no entry is missing. For a writer it also reads each one, and finishes a cut that a crash
+// interrupted. A reader finds the damage of those entries that it uses.
 func (d *disk) verify(readOnly bool) error {
 	mark, err := d.read(0)
 	if err != nil {
@@ -139,12 +139,16 @@ func (d *disk) verify(readOnly bool) error {
 	if !ok || d.last != want.last && !cut {
 		return d.damaged(fmt.Errorf("its last entry is %d, and %d was written", d.last, want.last))
 	}
+	if readOnly {
+		return nil
+	}
+
 	for i := d.first; i <= d.last && i > 0; i++ {
 		if _, err := d.read(i); err != nil {
 			return err
 		}
 	}
-	if !want.cutting || readOnly {
+	if !want.cutting {
 		return nil
 	}
 	if !cut {

@@ -74,11 +74,11 @@ func outlineSnapshot(o *machine.Outline, dir string) (through uint64, err error)
 func outlineLog(o *machine.Outline, disk *disk, through uint64) error {
 	first, last := disk.ends()
 	var entry raft.Log
-	for i := max(first, through+1); i <= last; i++ {
+	for i := max(first, 1); i <= last; i++ { // damage counts behind a snapshot, too
 		if err := disk.GetLog(i, &entry); err != nil {
 			return promised(err)
 		}
-		if entry.Type == raft.LogCommand {
+		if i > through && entry.Type == raft.LogCommand {
 			o.Entry(entry.Data)
 		}
 	}
