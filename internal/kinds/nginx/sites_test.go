@@ -255,6 +255,37 @@ func TestSitesMayGoWithHeldFiles(t *testing.T) {
 	}
 }
 
+func TestAnOutageCountsForAllRoutesOfItsBackend(t *testing.T) {
+	filesWith := func(common, backendOfB string) webprobe.Config {
+		var routes strings.Builder
+		for i := range 30 {
+			fmt.Fprintf(&routes, "location /api%d/ { proxy_pass http://app; }", i)
+		}
+		b := "server { server_name b; listen 80; location / { proxy_pass http://" + backendOfB + "; } }"
+		return confOf(common + b + "server { server_name a; listen 80; location / { proxy_pass http://app; }" + routes.String() + "}")
+	}
+
+	const up, down = "a/80/200 b/80/200", "a/80/502 b/80/200"
+	for name, c := range map[string]struct{ meanwhile, backendOfB, after, want string }{
+		"it stays down":          {down, "other", down, "untested"},
+		"it was back":            {up, "other", down, "fails"},
+		"a site is sent into it": {down, "app", "a/80/502 b/80/502", "fails"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := released(t, filesWith("", "other"), up)
+			f.other = webprobe.Works
+			f.load(t, filesWith("gzip on;", "other"), down, webprobe.Moment{})
+			f.load(t, filesWith("", "other"), down, webprobe.Moment{Released: true, Returned: true, Cleared: true})
+			f.servers = c.meanwhile
+			f.probe(t, nil)
+
+			if got := wordFor(f.load(t, filesWith("gzip on;", c.backendOfB), c.after, webprobe.Moment{})); got != c.want {
+				t.Errorf("%s: %s, want %s", name, got, c.want)
+			}
+		})
+	}
+}
+
 func TestAFailureOutlastsARestartUntilItIsApproved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := released(t, filesOf("a/80/200", ""), "a/80/200")

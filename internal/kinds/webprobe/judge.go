@@ -35,6 +35,7 @@ func excuse(other Opinion) standing {
 func (m *sites) judge(s *siteState, at Moment, other Opinion) standing {
 	mayBeOld := m.partial && at.OnTrial
 	isNew := !s.established && (at.Released || other != Works && !mayBeOld)
+	before := m.standingBefore(s)
 
 	switch {
 	case at.Approved:
@@ -49,11 +50,11 @@ func (m *sites) judge(s *siteState, at Moment, other Opinion) standing {
 		return outage
 	case other == Fails && !at.Released:
 		return outage
-	case s.standing == blamed, s.standing == outageHere:
-		return s.standing
+	case before == blamed, before == outageHere:
+		return before
 	case m.lacksBackend(s) && !s.affected:
 		return excuse(other)
-	case s.standing == outage && (at.Released || other != Works):
+	case before == outage && (at.Released || other != Works):
 		return excuse(other)
 	case !at.Released, !m.judged && (s.affected || s.mute()), !s.connected && s.spoke:
 		return blamed

@@ -165,6 +165,9 @@ func (r *round) conclude(failing []*siteState, opinions map[*siteState]Opinion) 
 		if blamedWrongly := was == blamed && (r.mayAcquit() || r.at.Returned && s.standing == outage); blamedWrongly {
 			r.acquits = !r.recovered
 		}
+		if s.standing != was && r.at.Released && !r.at.Approved && s.established {
+			m.noteBackendLacks(s)
+		}
 		news = news || s.standing != was
 	}
 

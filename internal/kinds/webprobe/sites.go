@@ -61,6 +61,8 @@ type siteState struct {
 	silent      bool    // it has not, as after `return 444`
 	inherited   bool    // it was blamed with released files before the present load
 	dispensable bool    // it is no loss if the present load lacks it
+
+	releasedBackend string // "" after a restart
 }
 
 // sites has the sites of the loaded files, and those of the released files that are gone. It reads no clock or network.
@@ -69,7 +71,8 @@ type sites struct {
 	dormant   []*siteState // the gone ones that are not asked; a take-back may bring them back
 	conf      Config
 	protected map[identity]bool
-	away      map[string]bool // the listeners whose address another machine has
+	away      map[string]bool         // the listeners whose address another machine has
+	backends  map[string]backendState // by Route.Backend
 
 	load       Load
 	certain    bool // conf is known to be what the gateway has loaded
@@ -159,6 +162,7 @@ func (m *sites) settle(at Moment) bool {
 	}
 
 	m.all = lists.Filter(m.all, func(s *siteState) bool { return s.configured })
+	backends := map[string]backendState{}
 	for _, s := range m.all {
 		if !s.intact {
 			s.spoke = m.askedNow(s) && s.serves()
@@ -171,8 +175,11 @@ func (m *sites) settle(at Moment) bool {
 		s.unique = false
 		s.established = true
 		s.released = s.Digests
+		s.releasedBackend = s.Backend
+		backends[s.Backend] = m.backends[s.Backend]
 	}
 
+	m.backends = backends
 	m.dormant = nil
 	m.settled = true
 	m.partial = false
@@ -195,6 +202,9 @@ func (m *sites) note(s *siteState, a answer, at Moment) {
 		delete(m.away, s.listener())
 	}
 
+	if a.serves() {
+		m.noteBackendServes(s)
+	}
 	if m.settled && a.serves() {
 		s.spoke, s.silent = true, false
 	} else if m.settled && a.mute() && !s.spoke {

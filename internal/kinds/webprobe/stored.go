@@ -21,7 +21,7 @@ func restoreSites(encoded string) *sites {
 	var stored []storedSite
 	_ = json.Unmarshal([]byte(encoded), &stored) // without them, the next probe learns the sites
 
-	m := &sites{away: map[string]bool{}, partial: encoded == "" || len(stored) >= maxStored}
+	m := &sites{away: map[string]bool{}, backends: map[string]backendState{}, partial: encoded == "" || len(stored) >= maxStored}
 	for _, s := range stored {
 		state := &siteState{Route: Route{Site: s.Site}, established: true, released: s.Digests, spoke: !s.Unheard}
 		if s.Blamed {

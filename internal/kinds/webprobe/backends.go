@@ -1,0 +1,35 @@
+package webprobe
+
+// A probe asks only some routes of an application, and not always the same ones.
+// This file lets what one of them has shown about an outage count for the others.
+
+// backendState is what the routes of one application have shown.
+type backendState struct {
+	standing standing // of the last route that has begun to lack it with the released files
+	servedIn int      // the last round in which it has answered
+}
+
+// noteBackendServes ends the outage of a route's application.
+func (m *sites) noteBackendServes(s *siteState) {
+	if !s.Cached {
+		m.backends[s.Backend] = backendState{servedIn: m.round}
+	}
+}
+
+// noteBackendLacks records that a route has got a new standing with the released files.
+func (m *sites) noteBackendLacks(s *siteState) {
+	othersServe := m.backends[s.Backend].servedIn == m.round
+	if s.Backend != "" && s.hasOutage() && m.lacksBackend(s) && !othersServe {
+		m.backends[s.Backend] = backendState{standing: s.standing}
+	}
+}
+
+// standingBefore returns the standing that a failing route has without a new comparison.
+// A route that a change has sent to a stopped application has no excuse.
+func (m *sites) standingBefore(s *siteState) standing {
+	keptBackend := !s.changed || s.Backend == s.releasedBackend
+	if s.standing == unjudged && keptBackend && m.lacksBackend(s) {
+		return m.backends[s.Backend].standing
+	}
+	return s.standing
+}
