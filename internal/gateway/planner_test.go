@@ -156,7 +156,7 @@ func TestOnlyACurrentOfferQueuesBehindOtherTrials(t *testing.T) {
 }
 
 func TestAnEditThatAnotherTreesReloadHasReadIsBlamed(t *testing.T) {
-	for read, want := range map[bool]manifest.Revision{true: 5, false: 0} {
+	for read, want := range map[bool]manifest.Revision{true: 5, false: 4} { // 4 is before the trial
 		p, main, _ := twoTrees(by("me", 5), nil)
 		now, k := time.Unix(1, 0), main.Tracker
 		k.Probed(now, Run{OK: true})

@@ -67,6 +67,11 @@ func (p *Planner) noteTrial(now time.Time, t *Tree) {
 	}
 
 	if f.Lasts() && from > 0 {
+		// No earlier take-back belongs to such a failure, although a restored record dates it before them.
+		if blamedNothing := f.Tried == 0 && !f.ByChange; blamedNothing {
+			f.Revision = max(f.Revision, r.Base)
+		}
+
 		f.Tried = cmp.Or(f.Tried, from)
 		readEarly := t.Tracker.suspectsEdits() && t.Disk.Revision >= from // by a reload for another tree, or by hand
 		if !t.failing && readEarly {
