@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/testkit/gen"
@@ -109,9 +110,10 @@ func (c corpora) edits(p gen.Params, every int) (string, error) {
 		_, _, err := gen.WriteTo(dir, func(yield func(gen.File) bool) {
 			for i := 0; i < p.Configs; i += every {
 				f := gen.Config(p, i)
-				lines := bytes.Split(f.Data, []byte("\n"))
-				lines[len(lines)/2] = fmt.Appendf(nil, "    <!-- in the middle another line: %d -->", i)
-				if f.Data = bytes.Join(lines, []byte("\n")); !yield(f) {
+				const endOfTag = ">\n" // a comment anywhere else could break the XML
+				at := bytes.LastIndex(f.Data[:len(f.Data)/2], []byte(endOfTag)) + len(endOfTag)
+				f.Data = slices.Insert(f.Data, at, fmt.Appendf(nil, "    <!-- in the middle another line: %d -->\n", i)...)
+				if !yield(f) {
 					return
 				}
 			}

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"syscall"
 
 	"github.com/gatesync/gatesync/testkit/gen"
@@ -9,7 +12,7 @@ import (
 
 // currentScenarios measure the time until a gateway has the current files on its disk: an empty machine, and one after an outage.
 func currentScenarios(c corpora, binary, base string) []scenario {
-	programs := []program{thenFlush("rsync over ssh, sync", rsyncOverSSH()), joiner("gatesync", binary)}
+	programs := []program{thenFlush("rsync over ssh, sync", rsyncOverSSH()), joiner("gatesync", binary), wso2Joiner(binary)}
 	if base != "" {
 		programs = append(programs, joiner("gatesync"+baseSuffix, base))
 	}
@@ -17,6 +20,24 @@ func currentScenarios(c corpora, binary, base string) []scenario {
 		{"current S", programs, 1, currentRows("S", c.params('S'))},
 		{"current L", programs, 1, currentRows("L", c.params('L'))},
 	}
+}
+
+// wso2Joiner is joiner with the settings of --gateway wso2, before the gateway's start.
+func wso2Joiner(binary string) program {
+	plain := joiner(withWSO2, binary)
+	return program{withWSO2, nil, func(b *sandbox, count int) (*copies, error) {
+		c, err := plain.open(b, count)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, n := range c.nodes {
+			n.wso2 = true
+		}
+		c.source = filepath.Join(c.source, wso2Server)
+		c.roots[0] = filepath.Join(c.roots[0], wso2Server)
+		return c, errors.Join(os.MkdirAll(c.source, 0o755), os.MkdirAll(c.roots[0], 0o755))
+	}}
 }
 
 func rsyncOverSSH() program {

@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	withWSO2 = "gatesync --gateway wso2"
-	wso2APIs = "repository/deployment/server/synapse-configs/default/api"
+	withWSO2   = "gatesync --gateway wso2"
+	wso2Server = "repository/deployment/server"
+	wso2APIs   = wso2Server + "/synapse-configs/default/api"
 )
 
 // hooksOf says which hooks a program runs, or returns "" if it is no daemon of gatesync.
@@ -17,6 +18,8 @@ func hooksOf(program string) string {
 	switch {
 	case strings.HasPrefix(program, withWSO2):
 		return "check, health"
+	case strings.HasPrefix(program, withNginx):
+		return "check, apply, health"
 	case strings.HasPrefix(program, "gatesync") && !strings.HasPrefix(program, copyProgram):
 		return "none"
 	}

@@ -26,6 +26,9 @@ func joiner(name, binary string) program {
 			if err := second.create("join", first.addr, "--token", token); err != nil {
 				return err
 			}
+			if second.wso2 { // as its guide does; `wait` would also wait for a gateway
+				return second.quiet("resync")
+			}
 			return second.awaitTree()
 		}
 		return c, nil

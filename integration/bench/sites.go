@@ -15,6 +15,7 @@ import (
 )
 
 const (
+	withNginx    = "gatesync --gateway nginx"
 	nginxProgram = "/usr/sbin/nginx"
 	// restTime is how long an idle node is watched. It has six runs of health.
 	restTime = 30 * time.Second
@@ -22,9 +23,9 @@ const (
 
 // sitesScenarios measure what a trial adds to nginx's own test and reload, and what its probes cost at rest.
 func sitesScenarios(c corpora, binary, base string) []scenario {
-	programs := []program{besideNginx("nginx alone"), besideNginx("gatesync", binary)}
+	programs := []program{besideNginx("nginx alone"), besideNginx(withNginx, binary)}
 	if base != "" {
-		programs = append(programs, besideNginx("gatesync"+baseSuffix, base))
+		programs = append(programs, besideNginx(withNginx+baseSuffix, base))
 	}
 	return []scenario{
 		{name: "sites/100", programs: programs, live: editOneSite(c.count(50))},
