@@ -187,7 +187,7 @@ func (c Cluster) voters() diagnosis.Voters {
 			v.Total++
 		}
 		if m.Voter && m.Err != "" {
-			v.AddDown(m.Name, m.TimedOut)
+			v.AddDown(m.Name, m.TimedOut, m.Clock)
 			v.Blocked = v.Blocked && m.Heard
 		}
 	}

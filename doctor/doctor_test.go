@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -354,6 +355,22 @@ func TestWhoseClockIsWrong(t *testing.T) {
 	} {
 		if got := (Cluster{Members: c.members}).ClockWrongHere(); got != c.want {
 			t.Errorf("%+v: %v", c.members, got)
+		}
+	}
+}
+
+func TestAVoterWithAWrongClockNeedsNoStart(t *testing.T) {
+	for _, skewed := range []int{1, 2} {
+		f := healthyFacts()
+		f.Cluster.Quorum = skewed == 1
+		for i := range skewed {
+			f.Cluster.Members[i].Err = "the certificate is not valid yet"
+			f.Cluster.Members[i].Clock = 2 * time.Hour
+		}
+
+		said := fmt.Sprint(Examine(f))
+		if strings.Contains(said, "systemctl start") || !strings.Contains(said, "because the clocks differ") {
+			t.Errorf("with %d wrong clocks: %s", skewed, said)
 		}
 	}
 }

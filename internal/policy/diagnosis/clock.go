@@ -2,9 +2,10 @@ package diagnosis
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
+
+	"github.com/gatesync/gatesync/node/status"
 )
 
 // Clocks do not order revisions. But people read their times, and certificates are valid
@@ -68,25 +69,15 @@ func (all Clocks) WrongHere() bool {
 
 const setTheClock = "Set the clock that is wrong. `timedatectl` shows whether NTP works."
 
-// blameClocks replaces the advice to start a voter that runs, and is only refused because of a clock.
-func (d *diagnoser) blameClocks() {
-	for i := range d.findings {
-		f := &d.findings[i]
-		if f.Command != StartDaemon || !d.hasOtherTime(f.On) {
-			continue
-		}
-		f.Title += ", because the clocks differ"
-		f.Command = RunDoctor
-		f.Advice = setTheClock
-	}
+// breaksCertificates reports whether two clocks are so far apart that certificates may count as invalid.
+func breaksCertificates(ahead time.Duration) bool {
+	return ahead.Abs().Round(time.Second) >= maxSafeSkew
 }
 
-// hasOtherTime reports whether a member's clock is so far from this node's that certificates may fail.
-func (d *diagnoser) hasOtherTime(member string) bool {
-	for _, m := range d.status.Members {
-		if m.Name == member && m.ClockAhead != nil {
-			return math.Abs(*m.ClockAhead) >= maxSafeSkew.Seconds()
-		}
+// clockAhead returns how far a member's clock is ahead of this node's, or 0 if that is unknown.
+func clockAhead(m status.MemberStatus) time.Duration {
+	if m.ClockAhead == nil {
+		return 0
 	}
-	return false
+	return time.Duration(*m.ClockAhead * float64(time.Second))
 }

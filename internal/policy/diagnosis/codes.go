@@ -80,7 +80,7 @@ const (
 	MemberReadyDespiteHold Code = "member-ready-despite-hold"
 	// it is stuck because of a background task or a disk
 	MemberStuck Code = "member-stuck"
-	// one of its trees is pinned, or a hook has failed or cannot run there
+	// one of its trees is pinned, its gateway has refused a file, or a hook has failed or cannot run there
 	MemberTree Code = "member-tree"
 	// changes are held there
 	MemberHeld Code = "member-held"

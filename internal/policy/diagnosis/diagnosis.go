@@ -48,7 +48,6 @@ func Diagnose(s status.Status, now time.Time) []Finding {
 		d.members()
 	}
 	d.cluster()
-	d.blameClocks()
 	d.certificates()
 	d.notifications()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(urgency(b.Severity), urgency(a.Severity)) })

@@ -49,7 +49,7 @@ func (d *diagnoser) members() {
 			})
 		}
 		if m.ClockAhead != nil {
-			clocks = append(clocks, Clock{Member: m.Name, Ahead: time.Duration(*m.ClockAhead * float64(time.Second)), Error: peers.HelloTimeout})
+			clocks = append(clocks, Clock{Member: m.Name, Ahead: clockAhead(m), Error: peers.HelloTimeout})
 		}
 	}
 	wrongHere := clocks.WrongHere()
@@ -113,9 +113,7 @@ func (d *diagnoser) missingContent(m status.MemberStatus) {
 func (d *diagnoser) down(m status.MemberStatus) Down {
 	down := Down{Name: m.Name, Address: m.Address, Why: m.Error, Quorum: d.status.Quorum, Successor: Successor(d.status, m)}
 	down.TimedOut = m.TimedOut
-	if m.ClockAhead != nil {
-		down.ClockAhead = time.Duration(*m.ClockAhead * float64(time.Second))
-	}
+	down.ClockAhead = clockAhead(m)
 	down.Briefly = BrieflySilent(m, d.now)
 	down.Seen = "It has not been seen since this daemon started."
 	if m.LastSeen != nil {
@@ -166,7 +164,8 @@ func (m Down) Finding() Finding {
 			Command: showStatus, On: m.Successor, Advice: "If that is the same machine, remove the old node with " + remove + ".",
 		}
 	}
-	if skew := m.ClockAhead.Abs().Round(time.Second); skew >= maxSafeSkew {
+	if breaksCertificates(m.ClockAhead) {
+		skew := m.ClockAhead.Abs().Round(time.Second)
 		return Finding{
 			Code: MemberDown, Severity: Problem, Member: m.Name, Detail: m.Why, Command: RunDoctor,
 			Title:  fmt.Sprintf("%s cannot connect, because its clock and this one differ by %s", m.Name, skew),

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/policy/artifact"
 )
 
 func TestAnotherGatewaysTroubleIsInTheHeadline(t *testing.T) {
@@ -47,5 +49,39 @@ func TestAQuorumThatAWrongClockHasEndedNeedsNoStart(t *testing.T) {
 	f := Diagnose(s, testTime())[0]
 	if f.Code != NoQuorum || f.Command != RunDoctor || !strings.Contains(f.Title, "clocks differ") {
 		t.Errorf("%s: %s", f.Code, printed(f))
+	}
+}
+
+func TestAWrongClockAndADeadVoterEachGetTheirAdvice(t *testing.T) {
+	for skewed, dead := range map[int]string{1: "gw3", 2: "gw2"} {
+		s := healthyStatus()
+		all(following(""), down(1), down(2))(&s)
+		s.Members[skewed].ClockAhead = new(7200.0)
+
+		f := Diagnose(s, testTime())[0]
+		if f.Command != StartDaemon || f.On != dead {
+			t.Errorf("%s is not started: %s", dead, printed(f))
+		}
+		for _, want := range []string{"these voters: " + dead + ".", "that of " + s.Members[skewed].Name + ".", "gatesync recover"} {
+			if !strings.Contains(f.Advice, want) {
+				t.Errorf("the advice lacks %q: %s", want, f.Advice)
+			}
+		}
+	}
+}
+
+func TestARefusalOnAnotherMemberIsAProblemBeforeItsWarnings(t *testing.T) {
+	for state, want := range map[artifact.State]string{
+		artifact.Refused: `problem the gateway of gw2 has refused "a: b.xml" in tree b`,
+		artifact.Stuck:   "warning gw2, tree a: it is pinned",
+	} {
+		item := artifact.Item{Path: "a: b.xml", State: state, Why: "A class is missing."}
+		s := healthyStatus()
+		s.Members[1].Trees = []string{"tree a: it is pinned", "tree b: " + item.String()}
+
+		f := Diagnose(s, testTime())[0]
+		if got := string(f.Severity) + " " + f.Title; got != want || f.Code != MemberTree {
+			t.Errorf("got %s %q, want %q", f.Code, got, want)
+		}
 	}
 }

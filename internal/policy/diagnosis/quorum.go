@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -30,15 +31,48 @@ type Voters struct {
 	Address string // of this node
 
 	silent     int      // how many in Down have timed out
+	skewed     []string // the voters in Down that run, and cannot connect because of a clock
 	unwritable []string // the voters that answer and cannot write their data directory
 }
 
-// AddDown counts a voter that does not answer.
-func (v *Voters) AddDown(name string, timedOut bool) {
+// AddDown counts a voter that does not answer. ahead is how far its clock is ahead, or 0 if that is unknown.
+func (v *Voters) AddDown(name string, timedOut bool, ahead time.Duration) {
 	v.Down = append(v.Down, name)
-	if timedOut {
+	switch {
+	case breaksCertificates(ahead):
+		v.skewed = append(v.skewed, name)
+	case timedOut:
 		v.silent++
 	}
+}
+
+// absent returns the voters in Down that are not known to run.
+func (v Voters) absent() []string {
+	return lists.Filter(v.Down, func(name string) bool { return !slices.Contains(v.skewed, name) })
+}
+
+// onlyClocksDiffer reports whether all voters run, and some cannot connect because of a clock.
+func (v Voters) onlyClocksDiffer() bool {
+	return len(v.skewed) > 0 && len(v.absent()) == 0 && !v.Stopped
+}
+
+// onlyBlocked reports whether the voters in Down need nothing but an open port.
+func (v Voters) onlyBlocked() bool { return v.Blocked && len(v.Down) > 0 && len(v.skewed) == 0 }
+
+// clockAdvice names the voters that cannot connect because of a clock. It returns "" if there are none.
+func (v Voters) clockAdvice() string {
+	if len(v.skewed) == 0 {
+		return ""
+	}
+	return "This machine's clock differs from that of " + strings.Join(v.skewed, ", ") + ". " + setTheClock
+}
+
+// blameClocks completes a finding whose only cause is a wrong clock.
+func (v Voters) blameClocks(f Finding) Finding {
+	f.Title += ", because the clocks differ"
+	f.Command, f.On = RunDoctor, v.skewed[0]
+	f.Advice = v.clockAdvice()
+	return f
 }
 
 // VotersOf reads the voters from a status.
@@ -51,7 +85,7 @@ func VotersOf(s status.Status) Voters {
 			v.Total++
 		}
 		if m.Votes && !m.Alive {
-			v.AddDown(m.Name, m.TimedOut)
+			v.AddDown(m.Name, m.TimedOut, clockAhead(m))
 		}
 		if m.Votes && m.Alive && m.Unwritable {
 			v.unwritable = append(v.unwritable, m.Name)
@@ -107,7 +141,7 @@ func (v Voters) WithoutLeader() Finding {
 			Advice: "An election takes a few seconds. If it lasts longer, a firewall may block one direction. " +
 				"`gatesync doctor` on each member finds it.",
 		}
-	case v.Blocked && len(v.Down) > 0:
+	case v.onlyBlocked():
 		return v.unreachable()
 	}
 	return v.noQuorum()
@@ -121,16 +155,23 @@ func (v Voters) noQuorum() Finding {
 	if v.Total == 1 {
 		f.Detail = "The only voter does not answer. " + stillServing
 	}
-	if v.silent > 0 && v.silent == len(v.Down) && !v.Stopped {
-		f.On, f.Advice = v.Down[0], "Check the power and the network of these voters: "+strings.Join(v.Down, ", ")+"."
-	} else if len(v.Down) > 0 {
-		f.Command, f.On = StartDaemon, v.Down[0]
-		f.Advice = lines(withoutService, "Start the daemons of these voters: "+strings.Join(v.Down, ", ")+".")
+	if v.onlyClocksDiffer() {
+		return v.blameClocks(f)
 	}
+
+	absent := v.absent()
+	allTimedOut := v.silent > 0 && v.silent == len(absent)
+	if allTimedOut && !v.Stopped {
+		f.On, f.Advice = absent[0], "Check the power and the network of these voters: "+strings.Join(absent, ", ")+"."
+	} else if len(absent) > 0 {
+		f.Command, f.On = StartDaemon, absent[0]
+		f.Advice = lines(withoutService, "Start the daemons of these voters: "+strings.Join(absent, ", ")+".")
+	}
+	f.Advice = lines(f.Advice, v.clockAdvice())
 	if v.Stopped {
 		f.Command, f.On = StartDaemon, ""
 	}
-	if v.Isolated {
+	if v.Isolated && len(v.skewed) == 0 { // a voter that has sent its time has the right address
 		f.Advice = lines(f.Advice, newAddresses)
 	}
 	f.Advice = lines(f.Advice, "Only if a majority is gone for good, read `gatesync recover -h`.")
@@ -158,7 +199,7 @@ func (v Voters) Redundancy() (Finding, bool) {
 	switch {
 	case v.Total == 2:
 		return twoVoters(v.Majority()), true
-	case !v.Majority() && v.Blocked && len(v.Down) > 0:
+	case !v.Majority() && v.onlyBlocked():
 		return v.unreachable(), true
 	case !v.Majority():
 		return v.noQuorum(), true
@@ -170,12 +211,25 @@ func (v Voters) Redundancy() (Finding, bool) {
 	case v.alive() > v.needed() || len(v.Down) == 0:
 		return Finding{}, false
 	}
-	f := Finding{Code: NoSpareVoter, Severity: Problem, Title: "no further voter may fail: " + v.count(), Advice: v.unblock()}
-	if !v.Blocked {
-		f.Command, f.On = StartDaemon, v.Down[0]
-		f.Advice = lines(withoutService, "Or let another member vote instead, with `gatesync promote`.")
+	return v.noSpareVoter(), true
+}
+
+func (v Voters) noSpareVoter() Finding {
+	f := Finding{Code: NoSpareVoter, Severity: Problem, Title: "no further voter may fail: " + v.count()}
+	if v.onlyClocksDiffer() {
+		return v.blameClocks(f)
 	}
-	return f, true
+	if v.onlyBlocked() {
+		f.Advice = v.unblock()
+		return f
+	}
+
+	f.Command = StartDaemon
+	if absent := v.absent(); len(absent) > 0 { // otherwise this node is the stopped voter
+		f.On = absent[0]
+	}
+	f.Advice = lines(withoutService, "Or let another member vote instead, with `gatesync promote`.", v.clockAdvice())
+	return f
 }
 
 // Alone describes a cluster of one node.
