@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -135,21 +134,10 @@ func (r Resync) Run(ctx context.Context, set *trees.Set) error {
 	return r.Send(&pb.ResyncEvent{Of: &pb.ResyncEvent_Summary{Summary: sum}})
 }
 
-// rootMissing reports whether a tree has no directory that it could use. An emptied one names its remedies itself.
+// rootMissing reports whether a tree has no directory that it could use. An emptied one names its remedy itself.
 func rootMissing(t *trees.Tree) bool {
 	lost, bare := t.Syncer.Worktree().Root().State()
 	return lost != "" && !bare
-}
-
-// replacedRootError offers the remedy that works with and without a daemon, in place of those that need one.
-type replacedRootError struct{ cause error }
-
-func (e replacedRootError) Unwrap() error { return e.cause }
-
-func (e replacedRootError) Error() string {
-	const replaced = "its directory was emptied or replaced, or its disk is not mounted. Nothing is deleted elsewhere."
-	facts := strings.Replace(e.cause.Error(), worktree.ErrNoMarker.Error(), replaced, 1)
-	return facts + "\nUnless a mount is missing, run `gatesync resync --cluster-wins`, which fills it with the cluster's files"
 }
 
 // converge does the work, and adds to notes what it has not waited for.
@@ -160,8 +148,6 @@ func (r Resync) converge(ctx context.Context, set *trees.Set, notes *pb.Summary)
 
 	if err := r.settle(ctx, set, notes.Files); errors.Is(err, worktree.ErrRootLost) && slices.ContainsFunc(r.Trees, rootMissing) {
 		return fmt.Errorf("%w; mount it if it is on another disk, or start the daemon, and `gatesync restore` makes it anew", err)
-	} else if errors.Is(err, worktree.ErrRootLost) && !r.request.GetClusterWins() {
-		return replacedRootError{err}
 	} else if err != nil {
 		return err
 	}

@@ -41,9 +41,9 @@ type markerFileContent struct {
 
 var (
 	// ErrNoMarker means that the root is not known to be the directory that the records describe.
+	// Its remedy works on a node with or without a daemon. Targets and copies return errTargetBare instead.
 	ErrNoMarker = errors.New("the tree's directory was emptied or replaced, or its disk is not mounted. Nothing is deleted elsewhere. " +
-		"Mount it, or `gatesync restore` fills this directory anew. If it is right as it is, `gatesync approve` makes the other " +
-		"nodes follow it, and deletes there what it lacks")
+		"Unless a mount is missing, run `gatesync resync --cluster-wins`, which fills it with the cluster's files")
 	// errAbandoned is ErrNoMarker for a root that another tree has used since this one.
 	errAbandoned          = fmt.Errorf("%w", ErrNoMarker)
 	errEarlierIncarnation = errors.New("the root's marker is of this node, from an earlier incarnation of the cluster")

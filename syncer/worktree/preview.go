@@ -3,7 +3,6 @@ package worktree
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -46,7 +45,7 @@ func PreviewTarget(cfg Config, fresh bool) (*Target, error) {
 	t.root.hadFiles = func() bool { return known.state.Ancestors.Len() > 0 }
 	found, err := t.root.find(context.Background(), !known.rooted, fresh, nil)
 	if errors.Is(err, ErrNoMarker) {
-		err = fmt.Errorf("%w: %w", ErrRootBare, err)
+		err = errTargetBare
 	}
 	if err != nil {
 		return nil, err

@@ -34,6 +34,9 @@ const busyTimeout = 3 * time.Second
 // ErrRootBare means that the root has lost its marker.
 var ErrRootBare = errors.New("the root has no marker")
 
+// errTargetBare is ErrNoMarker without its remedy, because a resync fills neither a target nor a copy.
+var errTargetBare = fmt.Errorf("%w: %w, so it was emptied or replaced, or its disk is not mounted", ErrRootLost, ErrRootBare)
+
 // OpenTarget loads the records of the tree, and recovers from an unfinished
 // push. It does not wait for a root. The error is ErrRootLost if the
 // root is missing or not a target's, and also ErrRootBare if the root has lost
@@ -57,7 +60,7 @@ func openWithRoot(cfg Config, hooks Hooks, fresh bool) (*Tree, loop.State, error
 	}
 	if lost, bare := tree.root.State(); lost != "" {
 		if _, err = tree.FindRoot(context.Background(), bare && fresh); errors.Is(err, ErrNoMarker) {
-			err = fmt.Errorf("%w: %w", ErrRootBare, err)
+			err = errTargetBare
 		}
 		if err == nil {
 			var known recordState
