@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/internal/skew"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
@@ -192,9 +193,7 @@ func (s *Surveyed) ask(ctx context.Context, identity *transport.Identity, m surv
 	defer cancel()
 	met, conn, err := transport.Handshake(ctx, m.Address, identity, s.file.Cluster,
 		transport.Instance{Incarnation: s.file.CurrentIncarnation()})
-	if clocks, ok := errors.AsType[*transport.ClockError](err); ok && !clocks.There.IsZero() {
-		out.Clock, out.HasClock = clocks.There.Sub(clocks.Here), true
-	}
+	out.Clock, out.HasClock = skew.FromError(err)
 	if err == nil && met.Node != m.id {
 		err = errors.Join(&transport.PeerMismatchError{Addr: m.Address, Want: m.id, Have: met.Node}, conn.Close())
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/internal/policy/artifact/wire"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/node/certificates"
+	"github.com/gatesync/gatesync/node/internal/skew"
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/node/trees"
@@ -228,8 +229,8 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 	if ahead, known := r.Peers.ClockAhead(m.ID); known {
 		st.ClockAhead = new(ahead.Round(time.Millisecond).Seconds())
 	}
-	if clocks, refused := errors.AsType[*transport.ClockError](h.Err); refused && !alive && !clocks.There.IsZero() {
-		st.ClockAhead = new(clocks.There.Sub(clocks.Here).Round(time.Millisecond).Seconds())
+	if ahead, known := skew.FromError(h.Err); known && !alive {
+		st.ClockAhead = new(ahead.Round(time.Millisecond).Seconds())
 	}
 	if m.ID == r.File.Node {
 		st.Applied, st.Version = uint64(r.Applied(ctx)), r.Version

@@ -78,6 +78,7 @@ var level = map[string]int{
 	"node/datadir":                  5,
 	"node/trees":                    5,
 	"node/ready":                    5,
+	"node/internal/skew":            4,
 	"node/internal/locks":           6,
 	"node/why":                      5,
 	"node/peers":                    6,
