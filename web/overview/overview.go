@@ -76,6 +76,9 @@ func (g *Gatherer) Gather(ctx context.Context) (*Overview, error) {
 		}
 	}
 	o := &Overview{At: time.Now(), Status: s, Waiting: waiting(s, held, conflicts), Latest: named(g.latest, s.Members)}
+	for _, t := range s.Trees {
+		markImport(o.Latest, t)
+	}
 	o.Status.Findings = diagnosis.Diagnose(s, o.At)
 	if g.Advise != nil {
 		o.Remarks = g.Advise(s, o.At)

@@ -147,3 +147,22 @@ func TestTheFirstImportIsNotNamedAfterAFile(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterTreeHasAFirstImportToo(t *testing.T) {
+	for entries, want := range map[int]string{22: "first import", 23: "live"} {
+		paths := []Path{{"+", "live"}}
+		list := []Revision{
+			{Number: 43, Tree: "certs", Added: 9, Paths: paths},
+			{Number: 42, Tree: "certs", Added: 3, Deleted: 1, Paths: paths},
+			{Number: 41, Tree: "nginx", Added: 5, Paths: paths},
+			{Number: 40, Tree: "certs", Added: 20, Paths: paths},
+		}
+
+		markImport(list, status.TreeStatus{Name: "certs", Applied: 42, Entries: entries})
+		for i, title := range []string{"live", "live", "live", want} {
+			if got := list[i].Title(); got != title {
+				t.Errorf("%d entries, revision %d: got %q, want %q", entries, list[i].Number, got, title)
+			}
+		}
+	}
+}

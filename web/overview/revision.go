@@ -18,6 +18,8 @@ type Revision struct {
 	Node, Tree, Message     string
 	Added, Changed, Deleted int
 	Paths                   []Path // the first of them
+
+	fillsEmptyTree bool // see markImport
 }
 
 // Path is a changed path, with + for added, ~ for changed and - for deleted.
@@ -49,4 +51,21 @@ func named(list []Revision, members []status.MemberStatus) []Revision {
 		list[i].Node = cmp.Or(author.Name, list[i].Node)
 	}
 	return list
+}
+
+// markImport marks the oldest listed revision of a tree if the tree was empty before it. The list has the newest first.
+// The log does not name imports, so this counts back from the tree's present number of entries.
+func markImport(list []Revision, t status.TreeStatus) {
+	var oldest *Revision
+	entries := t.Entries
+	for i, r := range list {
+		if r.Tree == t.Name && r.Number <= t.Applied {
+			entries -= r.Added - r.Deleted
+			oldest = &list[i]
+		}
+	}
+	if oldest != nil {
+		onlyAdds := oldest.Changed == 0 && oldest.Deleted == 0
+		oldest.fillsEmptyTree = onlyAdds && entries == 0
+	}
 }

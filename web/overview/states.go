@@ -81,7 +81,8 @@ func (r Revision) Counts() string {
 
 // Title names a revision by its message, or by the first path that it has changed.
 func (r Revision) Title() string {
-	if r.Message == "" && r.Number == 1 && r.Added > 1 {
+	firstOfTree := r.Number == 1 || r.fillsEmptyTree
+	if r.Message == "" && firstOfTree && r.Added > 1 {
 		return "first import"
 	}
 	if r.Message == "" && len(r.Paths) > 0 {
