@@ -25,7 +25,9 @@ func (a *app) approveCmd() *cobra.Command {
 	return a.resolveCmd("approve", "Replicate held changes",
 		"Replicate the held changes (see `gatesync held`) at and below the given paths.\n"+
 			"Without PATH, replicate all of them. A change that the check refuses stays held.\n"+
-			"This overrules health, also for a change that it has just taken back.", "approved")
+			"This overrules health, also for a change that it has just taken back.\n\n"+
+			"If both a mass deletion and old files from a backup are held, PATH is required.\n"+
+			"Or first drop the old files with `gatesync resync`.", "approved")
 }
 
 func (a *app) restoreCmd() *cobra.Command {

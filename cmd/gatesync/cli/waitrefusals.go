@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -65,8 +66,10 @@ func isAwaited(x *pb.HeldItem, req *pb.WaitRequest) bool {
 	if req.GetOnlyTree() && x.GetTree() != req.GetTree() {
 		return false
 	}
+	held := manifest.Path(x.GetPath())
 	covers := func(named []byte) bool {
-		return len(named) == 0 || strings.HasPrefix(string(x.GetPath())+"/", string(named)+"/")
+		awaited := manifest.Path(named)
+		return held == awaited || held.Under(awaited)
 	}
 	return len(req.GetPaths()) == 0 || slices.ContainsFunc(req.GetPaths(), covers)
 }

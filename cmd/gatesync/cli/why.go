@@ -96,6 +96,7 @@ func writeWhy(w io.Writer, r why.Report) {
 	}
 	if !somewhere {
 		fmt.Fprintln(w, "\nthis path does not exist on any node: check the spelling, and --tree")
+		fmt.Fprintf(w, "if it was deleted, `gatesync log --tree %s %s` shows when\n", r.Tree, text.Quote(r.Path))
 	}
 }
 

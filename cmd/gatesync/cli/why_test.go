@@ -18,3 +18,11 @@ func TestWhyNamesWhatIsMissing(t *testing.T) {
 		t.Errorf("have\n%s\nwant\n%s", &out, want)
 	}
 }
+
+func TestWhyPointsToTheLogOfADeletedFile(t *testing.T) {
+	var out strings.Builder
+	writeWhy(&out, why.NewReport("server", "a b.xml", manifest.Node{}, ""))
+	if want := "`gatesync log --tree server 'a b.xml'`"; !strings.Contains(out.String(), want) {
+		t.Errorf("%s is missing in\n%s", want, &out)
+	}
+}

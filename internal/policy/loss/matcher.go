@@ -14,12 +14,12 @@ import (
 // delete the old ones, so the files of the run that leads to a deletion count as new.
 const maxPause = 2 * time.Second
 
-// matcher pairs missing files with new ones. A new file succeeds one missing file at most.
+// matcher pairs missing files with new ones. A new file replaces one missing file at most.
 type matcher struct {
 	missing []Missing
 	arrived []New
 	open    []int       // the missing files that are still a loss, the latest first
-	free    []int       // the new files that have succeeded none, the latest first
+	free    []int       // the new files that replace no missing file yet, the latest first
 	runs    []time.Time // when each run of changes began, in order
 }
 
