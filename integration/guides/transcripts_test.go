@@ -102,7 +102,7 @@ func TestTranscripts(t *testing.T) {
 	for _, page := range []string{
 		"README.md", "docs/how-it-works.md", "docs/deploying.md", "docs/undoing.md", "docs/files.md", "docs/configuration.md",
 		"docs/monitoring.md", "docs/operations.md", "docs/installing.md", "docs/rsync.md", "docs/restricted.md", "docs/cluster.md",
-		"docs/rollout.md",
+		"docs/rollout.md", "docs/security.md",
 	} {
 		g.Hosts[0].Await(t, "gatesync wait")
 		g.replay(page)

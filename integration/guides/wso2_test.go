@@ -39,6 +39,7 @@ func TestWSO2Guide(t *testing.T) {
 	g.run("Make a first change")
 	const hello = "curl -fsS 127.0.0.1:8280/hello | grep -o Hello"
 	g.everywhere(hello, "Hello")
+	g.run("An API is not served")
 
 	g.run("Make a bad change")
 	g.everywhere("grep -c '</resource>' "+apimAPIs+"/hello.xml", "1")
