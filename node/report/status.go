@@ -191,6 +191,9 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 		troubles := []string{stays, t.GetFailed(), waits, t.GetKeptOpen()}
 		for _, it := range wire.Decode(t.GetGateway().GetArtifacts()).Items {
 			st.Loading = st.Loading || it.State == artifact.Pending
+			if it.State == artifact.Refused {
+				st.RefusedFiles = append(st.RefusedFiles, it.Path)
+			}
 			if it.NeedsPerson() {
 				troubles = append(troubles, it.String())
 			}

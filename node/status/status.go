@@ -152,6 +152,8 @@ type MemberStatus struct {
 	// FailedTrees names the trees whose apply or health has failed there. StoppedTrees names those of them whose gateway does not run.
 	FailedTrees  []string `json:"failed_trees,omitempty"`
 	StoppedTrees []string `json:"stopped_trees,omitempty"`
+	// RefusedFiles names files that its gateway has refused to deploy. Trees has the reasons.
+	RefusedFiles []string `json:"refused_files,omitempty"`
 	// Unready is the first reason why its /readyz answers 503. Older versions do not report it.
 	Unready string `json:"unready,omitempty"`
 	// ReadyLacking counts the entries that it lacks because of holds, if it is ready despite them.

@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -12,5 +13,8 @@ func TestOnlyANodeIsToldToResyncAReplacedRoot(t *testing.T) {
 	}
 	if strings.Contains(errTargetBare.Error(), "gatesync") {
 		t.Errorf("a target is told a node's command: %v", errTargetBare)
+	}
+	if !errors.Is(errTargetBare, ErrNoMarker) {
+		t.Error("a caller does not recognize the error of a target")
 	}
 }

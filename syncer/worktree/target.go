@@ -35,7 +35,9 @@ const busyTimeout = 3 * time.Second
 var ErrRootBare = errors.New("the root has no marker")
 
 // errTargetBare is ErrNoMarker without its remedy, because a resync fills neither a target nor a copy.
-var errTargetBare = fmt.Errorf("%w: %w, so it was emptied or replaced, or its disk is not mounted", ErrRootLost, ErrRootBare)
+// The verb %.0w wraps an error without its text.
+var errTargetBare = fmt.Errorf("%w: %w, so it was emptied or replaced, or its disk is not mounted%.0w",
+	ErrRootLost, ErrRootBare, ErrNoMarker)
 
 // OpenTarget loads the records of the tree, and recovers from an unfinished
 // push. It does not wait for a root. The error is ErrRootLost if the

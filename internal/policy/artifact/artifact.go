@@ -37,20 +37,11 @@ type Item struct {
 // NeedsPerson reports whether the state lasts until somebody acts.
 func (it Item) NeedsPerson() bool { return it.State == Refused || it.State == Stuck }
 
-// refusedFormat is the headline of a refused file.
-const refusedFormat = "the gateway has refused %q"
-
-// RefusedPath returns the path in a result of Item.String, and reports whether that text describes a refusal.
-func RefusedPath(text string) (path string, refused bool) {
-	_, err := fmt.Sscanf(text, refusedFormat, &path)
-	return path, err == nil
-}
-
 // Headline says in a clause what has happened to the file.
 func (it Item) Headline() string {
 	switch it.State {
 	case Refused:
-		return fmt.Sprintf(refusedFormat, it.Path)
+		return fmt.Sprintf("the gateway has refused %q", it.Path)
 	case Stuck:
 		return fmt.Sprintf("the gateway takes no change of %q until it is restarted", it.Path)
 	case Runs:

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/policy/artifact"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -15,13 +14,8 @@ func treeTrouble(m status.MemberStatus) (title string, severity Severity) {
 		return gatewayName(m.StoppedTrees[0]) + " on " + m.Name + " does not answer", Problem
 	case len(m.FailedTrees) > 0:
 		return gatewayName(m.FailedTrees[0]) + " on " + m.Name + " has failed its reload or its health check", Problem
-	}
-
-	for _, line := range m.Trees {
-		tree, trouble, _ := strings.Cut(line, ": ")
-		if path, refused := artifact.RefusedPath(trouble); refused {
-			return fmt.Sprintf("the gateway of %s has refused %q in %s", m.Name, path, tree), Problem
-		}
+	case len(m.RefusedFiles) > 0:
+		return fmt.Sprintf("the gateway of %s has refused %q", m.Name, m.RefusedFiles[0]), Problem
 	}
 
 	// The detail has the reason, which may quote a program.

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/gatesync/gatesync/internal/policy/artifact"
 )
 
 func TestAnotherGatewaysTroubleIsInTheHeadline(t *testing.T) {
@@ -71,13 +69,13 @@ func TestAWrongClockAndADeadVoterEachGetTheirAdvice(t *testing.T) {
 }
 
 func TestARefusalOnAnotherMemberIsAProblemBeforeItsWarnings(t *testing.T) {
-	for state, want := range map[artifact.State]string{
-		artifact.Refused: `problem the gateway of gw2 has refused "a: b.xml" in tree b`,
-		artifact.Stuck:   "warning gw2, tree a: it is pinned",
+	for want, refused := range map[string][]string{
+		`problem the gateway of gw2 has refused "b.xml"`: {"b.xml"},
+		"warning gw2, tree a: it is pinned":              nil,
 	} {
-		item := artifact.Item{Path: "a: b.xml", State: state, Why: "A class is missing."}
 		s := healthyStatus()
-		s.Members[1].Trees = []string{"tree a: it is pinned", "tree b: " + item.String()}
+		s.Members[1].Trees = []string{"tree a: it is pinned"}
+		s.Members[1].RefusedFiles = refused
 
 		f := Diagnose(s, testTime())[0]
 		if got := string(f.Severity) + " " + f.Title; got != want || f.Code != MemberTree {
