@@ -94,7 +94,8 @@ func (o *oracle) excusesBackup(n *vcluster.Node, lacking []*write) bool {
 	changedSince := func(w *write) bool { return m.files[w.file] != m.backup[w.file] }
 	isBetter := func(g *vcluster.Node) bool {
 		since := o.of(g).readySince
-		return g != n && !since.IsZero() && time.Since(lists.Latest(since, o.of(g).harmedAt)) > noticeTime &&
+		justDown := o.of(g).had(time.Now().Add(-noticeTime), noPower, noDaemon, noDirectory) // perhaps between two looks
+		return g != n && !justDown && !since.IsZero() && time.Since(lists.Latest(since, o.of(g).harmedAt)) > noticeTime &&
 			badFile(g.Gateway.Serves()) == ""
 	}
 
