@@ -188,8 +188,8 @@ func (n *servers) localService() pb.LocalServer {
 
 func (n *servers) localConfig() api.LocalConfig {
 	return api.LocalConfig{
-		Started: n.started,
-		Self:    n.file.Node, Name: n.file.Name, Version: n.opts.Version, Log: n.log, Dial: n.server, Peers: n.peers, Trees: n.trees,
+		Started: n.started, StartRevision: n.startRevision,
+		Self: n.file.Node, Name: n.file.Name, Version: n.opts.Version, Log: n.log, Dial: n.server, Peers: n.peers, Trees: n.trees,
 		Blobs: n.blobs, Carrier: n.carrier, Identity: n.identity, SSHTargets: n.sshTargets, Proposals: n.counted,
 		WaitApplied: n.report.WaitApplied, Lacking: n.keeper.Lacking, KnowsCommitted: n.report.KnowsCommitted, Traffic: n.report.Traffic,
 		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,

@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -55,6 +56,7 @@ type storage struct {
 	instances     *transport.Instances
 	server        *transport.Server
 	began         raftstore.Peeked // what the log on disk said at the start
+	startRevision manifest.Revision
 	life          *halt.IncarnationGuard
 	format        *halt.Format
 	log           *raftstore.Store
@@ -254,6 +256,7 @@ func (n *storage) openLog() (err error) {
 		return fmt.Errorf("open the log: %w", err)
 	}
 	n.onClose(n.log.Close)
+	n.startRevision = n.log.Revision()
 	n.members.SetLog(n.log)
 	n.life.SetLog(n.log)
 	n.format.SetLog(n.log)

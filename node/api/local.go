@@ -59,6 +59,8 @@ type commonLog interface {
 // LocalConfig holds the dependencies of the service for local commands.
 type LocalConfig struct {
 	Started time.Time // when the node was opened
+	// StartRevision is the revision that its log had then.
+	StartRevision manifest.Revision
 
 	Self          cluster.NodeID
 	Name, Version string // of this node, for backups

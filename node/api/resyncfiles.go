@@ -33,6 +33,7 @@ func (s *localService) startedSince(begun int64) bool {
 func (s *localService) beginTally(ctx context.Context, begun int64) *fileTally {
 	t := &fileTally{log: s.cfg.Log, self: s.cfg.Self, begun: begun, trees: s.cfg.Trees, before: map[*trees.Tree]loop.FileCounts{}}
 	if s.startedSince(begun) {
+		t.after = s.cfg.StartRevision
 		return t
 	}
 
