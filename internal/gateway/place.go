@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -22,8 +23,9 @@ const (
 
 // placements is what the planner remembers about the revisions of a tree.
 type placements struct {
-	caughtUp bool              // the disk has had all that it may take, since a start or a join
-	ordered  manifest.Revision // no commit up to this one waits for another tree
+	caughtUp bool                // the disk has had all that it may take, since a start or a join
+	ordered  manifest.Revision   // no commit up to this one waits for another tree
+	releases []manifest.Revision // the later ones up to which the tree was seen released, the oldest first
 
 	history            []manifest.Commit // a cache for commitsIn
 	readAfter, readTo  manifest.Revision
@@ -48,6 +50,8 @@ func (p *Planner) Limit(t *Tree) (upTo manifest.Revision, why []Wait) {
 	if t.Pin.Lasts() {
 		upTo = min(upTo, t.Pin.From-1)
 	}
+	t.noteRelease(upTo)
+
 	why = []Wait{t.Pin, p.rolloutWait(t)}
 	for _, o := range p.others(t) {
 		if limit := p.orderLimit(t, o, upTo); limit < upTo {
@@ -87,9 +91,25 @@ func (p *Planner) orderLimit(t, other *Tree, upTo manifest.Revision) manifest.Re
 	case !t.isMain() && theirs[len(theirs)-1].Revision >= mine[0].Revision, first >= mine[len(mine)-1].Revision:
 		return upTo
 	case first > other.Log.ReleasedTo(p.Self): // the other tree has all that it may have, and may always be on trial
-		return max(first, mine[0].Revision) - 1
+		return max(t.releaseBefore(first), mine[0].Revision-1)
 	}
 	return mine[0].Revision - 1
+}
+
+func (t *Tree) noteRelease(upTo manifest.Revision) {
+	t.releases = lists.Filter(t.releases, func(rev manifest.Revision) bool { return t.ordered < rev && rev < upTo })
+	t.releases = append(t.releases, upTo)
+}
+
+// releaseBefore returns the last revision before another one at which the tree may stop, or 0.
+// One in the middle of a trial may have a mistake without its correction.
+func (t *Tree) releaseBefore(limit manifest.Revision) manifest.Revision {
+	for _, rev := range slices.Backward(t.releases) {
+		if rev < limit {
+			return rev
+		}
+	}
+	return 0
 }
 
 func (p *Planner) isOwnEdit(c manifest.Commit) bool {

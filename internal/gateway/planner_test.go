@@ -48,7 +48,7 @@ func TestTreesFollowEachOtherWithoutDeadlock(t *testing.T) {
 		"alternating":       {by("a", 1, 3), by("a", 2, 4), nil, nil, 0, 9},
 		"own edit":          {by("me", 2), by("a", 1), nil, nil, 9, 9},
 		"take-back":         {[]manifest.Commit{{Revision: 3, TakesBack: 1}}, by("a", 2), nil, nil, 9, 9},
-		"around a trial":    {by("a", 1, 5), by("a", 3), nil, triedBy("a", 3, 0), 2, 2},
+		"around a trial":    {by("a", 1, 5), by("a", 3), nil, triedBy("a", 3, 0), 0, 2},
 		"an older trial":    {by("a", 5), by("a", 3), triedBy("me", 5, 0), triedBy("a", 3, 0), 4, 2},
 		"a newer trial":     {by("a", 3, 7), by("a", 5), triedBy("me", 3, 0), triedBy("a", 5, 0), 9, 4},
 		"a paused trial":    {by("a", 5), by("a", 3), nil, triedBy("a", 3, manifest.RolloutPaused), 9, 2},
@@ -57,6 +57,32 @@ func TestTreesFollowEachOtherWithoutDeadlock(t *testing.T) {
 		main.Log.Rollout, shared.Log.Rollout = c.siteTrial, c.certsTrial
 		if got := p.Decide(time.Unix(1, 0)).Trees; got[0].TakeUpTo != c.siteUpTo || got[1].TakeUpTo != c.certsUpTo {
 			t.Errorf("%s: the trees take up to %d and %d", name, got[0].TakeUpTo, got[1].TakeUpTo)
+		}
+	}
+}
+
+func TestATreeThatWaitsStopsOnlyAtAReleasedRevision(t *testing.T) {
+	p, main, shared := twoTrees(by("a", 2, 3, 5), by("b", 1, 4))
+	main.Log.Rollout, shared.Log.Rollout = triedBy("a", 3, 0), triedBy("b", 1, 0)
+	p.Limit(main)
+
+	// Revisions 3 and 5 have passed together.
+	main.Log.Rollout, shared.Log.Rollout = nil, triedBy("b", 4, 0)
+	shared.Disk.Revision = 3
+	if upTo, _ := p.Limit(main); upTo != 2 {
+		t.Errorf("the tree takes up to revision %d", upTo)
+	}
+}
+
+func TestEditsFromBeforeTheStartAreSuspectedBeforeCertificates(t *testing.T) {
+	for _, seenHealthy := range []bool{false, true} {
+		p, main, _ := twoTrees(by("me", 3), nil)
+		main.Log.Rollout = triedBy("me", 3, 0)
+		main.Tracker.record.Failure = Failure{Since: time.Unix(1, 0), Revision: 2}
+		main.Tracker.seenHealthy = seenHealthy
+
+		if first := p.suspectsFirst(main); first == seenHealthy {
+			t.Errorf("healthy since the start: %v; suspected first: %v", seenHealthy, first)
 		}
 	}
 }
@@ -103,6 +129,7 @@ func TestMainTreeIsSuspectUntilItHasRecovered(t *testing.T) {
 	} {
 		p, main, shared := twoTrees(c.unplaced, nil)
 		main.Log.Rollout, main.Tracker.record = c.rollout, c.record
+		main.Tracker.seenHealthy = true
 		shared.Log.Rollout, shared.Tracker.record = trial, Record{Failure: failing.Failure, Health: &Run{}}
 		if got := p.BlamesOther(now, shared); got != c.want {
 			t.Errorf("%s: suspect is %v", name, got)

@@ -162,8 +162,11 @@ func (p *Planner) suspectsFirst(main *Tree) bool {
 	commits, _ := main.Since(main.Log.Rollout.Base)
 	writes := map[manifest.Path]int{}
 	for _, c := range slices.Backward(commits) {
+		mayHaveStartedWith := p.isOwnEdit(c) && !main.Tracker.seenHealthy
+		mayBeCause := c.Revision <= failure.Revision || c.Retry.Of != 0 || mayHaveStartedWith
 		for _, ch := range c.Changes {
-			if writes[ch.Path]++; writes[ch.Path] < fate.BusyCommits && !ch.New.IsDir() && (c.Revision <= failure.Revision || c.Retry.Of != 0) {
+			writes[ch.Path]++
+			if mayBeCause && writes[ch.Path] < fate.BusyCommits && !ch.New.IsDir() {
 				return true
 			}
 		}
