@@ -75,7 +75,17 @@ func (p *Planner) differs(t *Tree, rev manifest.Revision) bool {
 		onDisk := c.Revision <= t.Disk.Revision || p.isOwnEdit(c)
 		return c.Revision > rev && onDisk && !IsChallenge(c) && !busy.HasAll(c)
 	}
-	return slices.ContainsFunc(recent, changesDisk) || slices.ContainsFunc(t.Disk.Moving, func(f manifest.Path) bool { return !busy.Has(f) })
+	isEdit := func(f manifest.Path) bool { return !busy.Has(f) }
+	return slices.ContainsFunc(recent, changesDisk) || slices.ContainsFunc(t.Disk.Moving, isEdit) || t.lacksTrial(recent, rev)
+}
+
+// lacksTrial reports whether a held restore or deletion has undone a change on trial, up to a revision.
+func (t *Tree) lacksTrial(recent []manifest.Commit, upTo manifest.Revision) bool {
+	undone := func(ch manifest.Committed) bool { return t.Disk.Notes.Undoes(ch.Path) }
+	return t.Disk.HeldPaths > 0 && slices.ContainsFunc(recent, func(c manifest.Commit) bool {
+		onTrial := t.Log.Rollout.Base < c.Revision && c.Revision <= upTo
+		return onTrial && slices.ContainsFunc(c.Changes, undone)
+	})
 }
 
 // busyCache keeps the result of busyFiles for one revision of the log.

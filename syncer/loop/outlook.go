@@ -25,6 +25,15 @@ type Outlook struct {
 // NotesVersion is equal for two outlooks only if no note has changed between them.
 type NotesVersion struct{ sum *noteSum }
 
+// Undoes reports whether the disk lacks the committed state of a path because of a held restore or deletion.
+func (v NotesVersion) Undoes(p manifest.Path) bool {
+	if v.sum == nil {
+		return false
+	}
+	note := v.sum.notes[p]
+	return note.Guard == GuardRestored || note.IsHeldDeletion()
+}
+
 // Outlook returns the present one.
 func (l *Loop) Outlook() Outlook {
 	o, t := Outlook{Placement: l.Placement(), Settled: l.works.mark, Joiner: l.root.joiner()}, l.works.counted()
