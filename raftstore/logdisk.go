@@ -143,10 +143,8 @@ func (d *disk) verify(readOnly bool) error {
 		return nil
 	}
 
-	for i := d.first; i <= d.last && i > 0; i++ {
-		if _, err := d.read(i); err != nil {
-			return err
-		}
+	if err := d.checkEntries(); err != nil {
+		return err
 	}
 	if !want.cutting {
 		return nil
@@ -160,6 +158,16 @@ func (d *disk) verify(readOnly bool) error {
 		}
 	}
 	return d.write(func() error { return d.bolt.StoreLog(logEnd{last: d.last}.entry()) })
+}
+
+// checkEntries reads every entry once.
+func (d *disk) checkEntries() error {
+	for i := d.first; i <= d.last && i > 0; i++ {
+		if _, err := d.read(i); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // damaged makes all calls from now on fail.

@@ -58,7 +58,13 @@ func Replay(dir string, upTo, mark uint64, tail func(Tailing)) (r Replayed, err 
 	if !Exists(dir) {
 		return r, fmt.Errorf("%s: %w", dir, ErrNoLog)
 	}
-	err = readLog(dir, func(d *disk) (err error) { r, err = replayDisk(dir, d, upTo, mark, tail); return err })
+	err = readLog(dir, func(d *disk) (err error) {
+		if err := d.checkEntries(); err != nil { // Open also refuses damage behind a snapshot
+			return fmt.Errorf("open the log in %s: %w", dir, promised(err))
+		}
+		r, err = replayDisk(dir, d, upTo, mark, tail)
+		return err
+	})
 	return r, err
 }
 
