@@ -286,6 +286,21 @@ func TestAnOutageCountsForAllRoutesOfItsBackend(t *testing.T) {
 	}
 }
 
+func TestTheOutageOfACachedBackendEnds(t *testing.T) {
+	const up, down, cache = "a/80/200", "a/80/502", "proxy_cache z;"
+	synctest.Test(t, func(t *testing.T) {
+		f := released(t, filesOf(up, cache), up)
+		f.other = webprobe.Works
+		for _, f.servers = range []string{down, up} {
+			f.probe(t, nil)
+		}
+
+		if got := wordFor(f.load(t, filesOf(up, cache+"gzip on;"), down, webprobe.Moment{})); got != "fails" {
+			t.Errorf("a later bad change is %s", got)
+		}
+	})
+}
+
 func TestAFailureOutlastsARestartUntilItIsApproved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := released(t, filesOf("a/80/200", ""), "a/80/200")

@@ -5,8 +5,8 @@ package webprobe
 
 // backendState is what the routes of one application have shown.
 type backendState struct {
-	standing standing // of the last route that has begun to lack it with the released files
-	servedIn int      // the last round in which it has answered
+	witness  *siteState // the last route that has begun to lack it with the released files, or nil
+	servedIn int        // the last round in which it has answered
 }
 
 // noteBackendServes ends the outage of a route's application.
@@ -20,7 +20,7 @@ func (m *sites) noteBackendServes(s *siteState) {
 func (m *sites) noteBackendLacks(s *siteState) {
 	othersServe := m.backends[s.Backend].servedIn == m.round
 	if s.Backend != "" && s.hasOutage() && m.lacksBackend(s) && !othersServe {
-		m.backends[s.Backend] = backendState{standing: s.standing}
+		m.backends[s.Backend] = backendState{witness: s}
 	}
 }
 
@@ -28,8 +28,10 @@ func (m *sites) noteBackendLacks(s *siteState) {
 // A route that a change has sent to a stopped application has no excuse.
 func (m *sites) standingBefore(s *siteState) standing {
 	keptBackend := !s.changed || s.Backend == s.releasedBackend
-	if s.standing == unjudged && keptBackend && m.lacksBackend(s) {
-		return m.backends[s.Backend].standing
+	witness := m.backends[s.Backend].witness
+	isDown := witness != nil && witness.configured && witness.hasOutage() && witness.Backend == s.Backend
+	if s.standing == unjudged && keptBackend && isDown && m.lacksBackend(s) {
+		return witness.standing
 	}
 	return s.standing
 }
