@@ -150,7 +150,7 @@ func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
 		case w.released, !w.acknowledged.IsZero() || w.excused && restore:
 		case w.beforeJoin:
 			restore = true
-		case w.isTypo(), o.excuse(limitStartedBad, w.isBad() && !w.spread && o.startedWithHarm(n)):
+		case w.isTypo(), o.excuse(limitStartedBad, w.isBad() && !w.spread && o.startedWithHarm(n, files)):
 			steps = append(steps, o.correction(w))
 		case w.content == "":
 			approve = approve || o.isLeft(w) // without held deletions, `approve` would overrule a take-back

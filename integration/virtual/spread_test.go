@@ -57,7 +57,7 @@ func (o *oracle) substitutes(w *write) int {
 func (o *oracle) excusesRelease(w *write) bool {
 	hadNoBackend := w.replaced != nil && portOf(w.text) == vcluster.WrongPort && o.backendsUpAt[o.goodPort(w.file)].After(w.at)
 	brokenBefore := len(o.ledger.where(func(v *write) bool {
-		sameSite := v.file == w.file || portOf(w.text) != vcluster.WrongPort
+		sameSite := v.file == w.file || portOf(v.text) != vcluster.WrongPort
 		return v.released && sameSite && v.outlasts(w)
 	})) > 0
 
@@ -96,7 +96,8 @@ func (o *oracle) isInnocent(w *write) bool {
 // fellWithAnother reports whether a bad or lost version of its file may have replaced a write.
 func (o *oracle) fellWithAnother(w *write) bool {
 	return slices.ContainsFunc(o.ledger[w.file], func(v *write) bool {
-		return v != w && v.node != nil && v.outlasts(w) && (v.isBad() || v.excused || o.lostWithItsNode(v))
+		cameLater := !v.at.Before(w.at) || v.node != w.node && v.lastSeen.After(w.at) // or was committed later
+		return v != w && v.node != nil && cameLater && (v.isBad() || v.excused || o.lostWithItsNode(v))
 	})
 }
 
@@ -139,10 +140,11 @@ func badFile(files vcluster.Files) string {
 }
 
 // startedWithHarm reports whether a gateway has loaded a harmful edit while no daemon could see it work without that edit.
-func (o *oracle) startedWithHarm(n *vcluster.Node) bool {
+// That edit must still be on its disk.
+func (o *oracle) startedWithHarm(n *vcluster.Node, files vcluster.Files) bool {
 	m := o.of(n)
 	return len(o.ledger.where(func(w *write) bool {
 		unobserved := m.had(w.at, noPower, noGateway) || w.reloaded && m.had(w.at, noDaemon)
-		return w.node == n && w.isHarmful() && !w.published && unobserved
+		return w.node == n && w.isHarmful() && !w.published && unobserved && files[w.file] == w.content
 	})) > 0
 }
