@@ -76,16 +76,24 @@ func (p *Planner) differs(t *Tree, rev manifest.Revision) bool {
 		return c.Revision > rev && onDisk && !IsChallenge(c) && !busy.HasAll(c)
 	}
 	isEdit := func(f manifest.Path) bool { return !busy.Has(f) }
-	return slices.ContainsFunc(recent, changesDisk) || slices.ContainsFunc(t.Disk.Moving, isEdit) || t.lacksTrial(recent, rev)
+	return slices.ContainsFunc(recent, changesDisk) || slices.ContainsFunc(t.Disk.Moving, isEdit) || p.undone(t) != 0
 }
 
-// lacksTrial reports whether a held restore or deletion has undone a change on trial, up to a revision.
-func (t *Tree) lacksTrial(recent []manifest.Commit, upTo manifest.Revision) bool {
-	undone := func(ch manifest.Committed) bool { return t.Disk.Notes.Undoes(ch.Path) }
-	return t.Disk.HeldPaths > 0 && slices.ContainsFunc(recent, func(c manifest.Commit) bool {
-		onTrial := t.Log.Rollout.Base < c.Revision && c.Revision <= upTo
-		return onTrial && slices.ContainsFunc(c.Changes, undone)
-	})
+// undone returns a revision on trial whose change a held restore or deletion has removed from the disk, or 0.
+func (p *Planner) undone(t *Tree) manifest.Revision {
+	if t.Log.Rollout == nil || t.Disk.HeldPaths == 0 {
+		return 0
+	}
+
+	recent, _ := p.busyFiles(t)
+	isUndone := func(ch manifest.Committed) bool { return t.Disk.Notes.Undoes(ch.Path) }
+	for _, c := range recent {
+		onTrial := t.Log.Rollout.Base < c.Revision && c.Revision <= t.Disk.Revision
+		if onTrial && slices.ContainsFunc(c.Changes, isUndone) {
+			return c.Revision
+		}
+	}
+	return 0
 }
 
 // busyCache keeps the result of busyFiles for one revision of the log.

@@ -67,12 +67,14 @@ func (p *Planner) BlamesReceived(now time.Time, t *Tree) (blames, confirmed bool
 // TrialState has the fields of pb.GatewayState with these names.
 type TrialState struct {
 	OnTrial, Inexact, Offers bool
-	Sites                    *Sites // of the last run of `health` for any tree, or nil
+	Held                     manifest.Revision // only if the disk has had it
+	Sites                    *Sites            // of the last run of `health` for any tree, or nil
 }
 
 // TrialState returns that of a tree. The acquitted take-backs up to offered need no further offer.
 func (p *Planner) TrialState(t *Tree, offered manifest.Revision) TrialState {
 	s := TrialState{Inexact: p.ProvesNothing(t), Offers: t.Tracker.record.Acquitted.UpTo > offered, Sites: p.sites}
+	s.Held = p.undone(t)
 	s.OnTrial = slices.ContainsFunc(p.Trees, func(o *Tree) bool {
 		r := o.Tracker.record
 		recovers := r.Failure.ByEdit && (r.Busy() || p.awaitsTakeBack(o))
