@@ -96,9 +96,17 @@ func (o *oracle) excusesBackup(n *vcluster.Node, lacking []*write) bool {
 		since := o.of(g).readySince
 		justDown := o.of(g).had(time.Now().Add(-noticeTime), noPower, noDaemon, noDirectory) // perhaps between two looks
 		return g != n && !justDown && !since.IsZero() && time.Since(lists.Latest(since, o.of(g).harmedAt)) > noticeTime &&
-			badFile(g.Gateway.Serves()) == ""
+			badFile(g.Gateway.Serves()) == "" && o.heldDeletions(g, m.files) < len(lacking)
 	}
 
 	onlyRestored := m.had(never, restoredTrees) && !slices.ContainsFunc(lacking, changedSince)
 	return o.excuse(limitOldButLast, onlyRestored && !slices.ContainsFunc(o.c.Gateways(), isBetter))
+}
+
+// heldDeletions counts the files that a node's user has removed, and that another node still has.
+func (o *oracle) heldDeletions(n *vcluster.Node, elsewhere vcluster.Files) int {
+	files := n.Files()
+	return len(o.ledger.where(func(w *write) bool {
+		return w.node == n && w.content == "" && w.acknowledged.IsZero() && files[w.file] == "" && elsewhere[w.file] != ""
+	}))
 }
