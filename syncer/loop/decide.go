@@ -38,6 +38,10 @@ func (l *Loop) decide(w *work) {
 	w.repair = false
 	switch w.state {
 	case proposed:
+		// An accepted edit has replaced all earlier revisions of its path. Their trial must not wait for it, because it waits for them.
+		if queued := w.proposal.answered && w.proposal.refused == 0 && w.proposal.revision > l.view.Revision; queued && !w.otherRoot {
+			w.news.pending = 0
+		}
 		if !w.proposal.answered || l.view.Revision < w.proposal.awaits || !l.endProposal(w) {
 			return
 		}
