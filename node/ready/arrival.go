@@ -11,7 +11,7 @@ import (
 // This file has the rule for a node that joins or returns: it becomes ready only when its gateway has the
 // cluster's files, unless no better gateway is left. It does not matter why the gateway lacks them.
 
-// arrival is the state of a node from its start, or from a long time without a leader, until its gateway has caught up.
+// arrival is the state of a node from its start, a new installation or a long time without a leader, until its gateway has caught up.
 type arrival struct {
 	goal  manifest.Revision // what the cluster had when this node heard a leader; later writes do not move it
 	since time.Time         // when that was; zero without a leader
@@ -23,11 +23,14 @@ func (a arrival) next(now time.Time, f Facts) arrival {
 	if !f.Told || f.Silence > f.limit() {
 		return arrival{goal: f.newest}
 	}
-	if a.done {
+
+	filledSince := func(t Tree) bool { return t.filled.After(a.since) && !t.filled.After(now) }
+	reinstalled := slices.ContainsFunc(f.Trees, filledSince)
+	if a.done && !reinstalled {
 		return a
 	}
 
-	if a.since.IsZero() || a.goal == 0 {
+	if reinstalled || a.since.IsZero() || a.goal == 0 {
 		a = arrival{goal: f.newest, since: now}
 	}
 	a.goal = min(a.goal, f.newest) // the node with the newest log may be gone

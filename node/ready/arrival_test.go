@@ -140,3 +140,20 @@ func TestOnlyANodeThatHadFilesServesWithoutAQuorum(t *testing.T) {
 		}
 	}
 }
+
+func TestANewInstallationArrivesAgain(t *testing.T) {
+	a := newArriving()
+	a.hears(9)
+	a.readyAfter(5)
+
+	a.tree.Status.Filled = a.now
+	a.tree.Loaded = 0
+	if a.readyAfter(30) {
+		t.Error("it is ready before its gateway has loaded the files")
+	}
+
+	a.tree.Loaded = 9
+	if !a.readyAfter(1) {
+		t.Error("it is not ready with the files")
+	}
+}

@@ -114,8 +114,8 @@ func (e TreeEvidence) facts(now time.Time, uptime time.Duration) Tree {
 	awaitsImport := is.Applied == 0 && mayHaveOwnFiles && uptime < firstImportGrace
 	t.Starting = is.Starting || awaitsImport
 
-	filled := cmp.Or(is.Filled, e.FilledEarlier)
-	stillLoading := now.Sub(filled).Abs() < e.FillTime
+	t.filled = cmp.Or(is.Filled, e.FilledEarlier)
+	stillLoading := now.Sub(t.filled).Abs() < e.FillTime
 	t.Filling = is.Filling || stillLoading
 
 	if t.Lost != "" && !e.Replaced { // a new gateway is no last resort

@@ -107,6 +107,7 @@ type Tree struct {
 
 	// History.Facts sets these.
 	loaded    manifest.Revision // see TreeEvidence
+	filled    time.Time         // when a new installation has last got its files
 	joining   bool
 	onPurpose bool // an operator or a rollout keeps the tree at Applied
 }

@@ -19,6 +19,10 @@ func (g *Gate) Joining() bool {
 // the files on the disk, because it reads them at its start, and may be waiting for /readyz before that.
 func (g *Gate) Loaded(ctx context.Context, placed manifest.Revision) manifest.Revision {
 	record := g.record()
+	newSinceHealth := record.Health != nil && record.Health.At.Before(record.Filled)
+	if newSinceHealth && record.Apply.Failed() {
+		record.Loaded.Revision = 0 // an earlier installation has loaded that
+	}
 	if g.hooks == nil || record.Loaded.Revision >= placed {
 		return placed
 	}
