@@ -65,6 +65,17 @@ func TestWhatIsTriedAgain(t *testing.T) {
 	}
 }
 
+func TestTheLastTakeBackHasItsSuspectsTriedOneByOne(t *testing.T) {
+	guesses := slices.Repeat([]manifest.Commit{{FailedOn: "a"}}, maxGuesses)
+	for trial, want := range map[string]int{"a x": 0, "a! x y": 0, "a x; a y z": 3, "a v; a w x y z": 2} {
+		commits, back := trialOf(trial)
+		retries := Judge(Failure{Node: "a", UpTo: 9, Since: 9, Log: guesses}, commits, back).Retries
+		if len(retries) != want || slices.ContainsFunc(retries, func(r Retry) bool { return r.Kept }) {
+			t.Errorf("%s: %+v, want %d that leave the gateway first", trial, retries, want)
+		}
+	}
+}
+
 func TestASuspectIsAcquittedUnlessItsFileHasChanged(t *testing.T) {
 	log, _ := trialOf("a x y; a! -x -y; a! y; b x")
 	log[1].TakesBack, log[1].FailedOn, log[2].Retry = 2, "a", manifest.Retry{Of: 3, Kept: true}

@@ -13,6 +13,8 @@ const (
 	WriterGracePeriod = 3 * time.Second
 	// maxGuesses is how many take-backs may leave files on a broken gateway. The next one takes all.
 	maxGuesses = 3
+	// maxAlone is how many suspects of that last take-back are then tried one by one. Each bad one breaks the gateway again.
+	maxAlone = 20
 	// A file is suspected later for each BusyCommits changes during a trial and the BusyPeriod before it.
 	BusyCommits = 3
 	BusyPeriod  = 10 * time.Second
@@ -54,7 +56,7 @@ type Verdict struct {
 }
 
 // Judge decides about the commits of a failed trial. back has the changes that undo them, sorted by path.
-// Each verdict gives up at least one of the changes that the gateway has.
+// Each verdict takes at least one of its changes from the gateway.
 func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verdict) {
 	var tried, queued, published []*group
 	for _, g := range groupsOf(back, f.Before, commits) {
@@ -85,8 +87,30 @@ func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verd
 	for _, g := range slices.Concat(queued, published) {
 		v.retry(g, g.last().ID.Node, InPlace(*g.last()))
 	}
+	if outOfGuesses := guesses >= maxGuesses && !f.innocent && !f.Gone; outOfGuesses {
+		v.Retries = append(v.Retries, f.oneByOne(tried)...)
+	}
 	v.Retries = append(v.Retries, acquitted...)
 	return v
+}
+
+// oneByOne gives each of several suspects a trial of its own, the least likely cause first.
+func (f Failure) oneByOne(tried []*group) (retries []Retry) {
+	for len(tried) > 0 && len(retries) <= maxAlone {
+		together := f.sortSuspects(tried)
+		alone := Retry{Retry: manifest.Retry{Whole: true}, Node: f.Node}
+		for _, g := range tried[:together] {
+			alone.Changes = append(alone.Changes, g.changes...)
+		}
+		retries = append(retries, alone)
+		tried = tried[together:]
+	}
+
+	if len(retries) == 1 || len(retries) > maxAlone {
+		return nil
+	}
+	slices.Reverse(retries)
+	return retries
 }
 
 // retry adds a group to the retries. Edits of different revisions stay apart, so that the next verdict can choose among them.
