@@ -195,7 +195,7 @@ func (p *Planner) State(workers int) State {
 	for _, t := range p.Trees {
 		r := t.Tracker.record
 		s.Generation += r.Loaded.Generation
-		s.Held += r.HeldPaths
+		s.Held += max(r.HeldPaths, t.Disk.HeldPaths)
 		s.Released = s.Released && t.runsReleased()
 		s.Edited = s.Edited || p.hasEdits(t) || r.Loaded.Generation < r.Placed.Generation
 		s.OnTrial = s.OnTrial || p.OnTrial(t)

@@ -301,6 +301,41 @@ func TestTheOutageOfACachedBackendEnds(t *testing.T) {
 	})
 }
 
+func TestASiteIsNotNewAfterARestartDuringItsOutage(t *testing.T) {
+	const up, down = "a/80/200", "a/80/502"
+	synctest.Test(t, func(t *testing.T) {
+		f := released(t, filesOf(up, ""), up)
+		f.servers = down
+		f.probe(t, nil)
+		stored := f.prober.Stored()
+
+		f.restart(stored)
+		if err := f.probe(t, nil).Err; err != nil {
+			t.Errorf("the outage counts against the released files: %v", err)
+		}
+		f.restart(stored)
+		if got := wordFor(f.load(t, filesOf(down, ""), down, webprobe.Moment{})); got != "fails" {
+			t.Errorf("a wrong backend is %s", got)
+		}
+	})
+}
+
+func TestAFailureBesideNewHeldFilesIsNoOpinion(t *testing.T) {
+	const up, down = "a/80/200", "a/80/502"
+	for withThem, want := range map[string]webprobe.Opinion{up: webprobe.Outage, down: webprobe.NoOpinion} {
+		synctest.Test(t, func(t *testing.T) {
+			f := released(t, filesOf(up, ""), up)
+			f.load(t, filesOf(up, "gzip on;"), withThem, webprobe.Moment{Released: true, Held: 1})
+
+			f.servers = down
+			ctx := platform.With(t.Context(), platform.Host{Network: f})
+			if got := f.prober.Opinions(ctx, []string{"a a http / 80"})[0]; got != want {
+				t.Errorf("%s with the held files: opinion %d, want %d", withThem, got, want)
+			}
+		})
+	}
+}
+
 func TestAFailureOutlastsARestartUntilItIsApproved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := released(t, filesOf("a/80/200", ""), "a/80/200")

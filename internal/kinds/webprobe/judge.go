@@ -84,6 +84,8 @@ func (m *sites) opinionOn(s *siteState, at Moment) Opinion {
 		return NoOpinion
 	case s.standing == outageHere:
 		return NoOpinion
+	case at.Held > s.servedBeside: // a file that only this gateway has may be the cause
+		return NoOpinion
 	case s.standing == outage:
 		return Outage
 	case at.Released:

@@ -63,6 +63,7 @@ type siteState struct {
 	dispensable bool    // it is no loss if the present load lacks it
 
 	releasedBackend string // "" after a restart
+	servedBeside    int    // Moment.Held at its last good answer with all files of the disk
 }
 
 // sites has the sites of the loaded files, and those of the released files that are gone. It reads no clock or network.
@@ -204,6 +205,9 @@ func (m *sites) note(s *siteState, a answer, at Moment) {
 
 	if a.serves() {
 		m.noteBackendServes(s)
+	}
+	if a.serves() && !at.Edited {
+		s.servedBeside = at.Held
 	}
 	if m.settled && a.serves() {
 		s.spoke, s.silent = true, false

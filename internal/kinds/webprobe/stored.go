@@ -8,7 +8,7 @@ import (
 // maxStored bounds the sites in a gateway's record, which is written at each reload.
 const maxStored = 256
 
-// storedSite is a site of the released files that has no outage. Release 1.0.0 stores and reads only the Site.
+// storedSite is a site of the released files that is expected to work. Release 1.0.0 stores and reads only the Site.
 type storedSite struct {
 	Site
 	Digests
@@ -35,8 +35,8 @@ func restoreSites(encoded string) *sites {
 func (m *sites) encode() string {
 	var stored []storedSite
 	for _, s := range slices.Concat(m.all, m.dormant) {
-		works := s.standing == unjudged && len(stored) < maxStored
-		if s.established && s.URL != "" && (works || s.standing == blamed) {
+		mayWork := s.standing == unjudged || s.spoke && m.lacksBackend(s) // its application may be back after the restart
+		if s.established && s.URL != "" && (mayWork && len(stored) < maxStored || s.standing == blamed) {
 			stored = append(stored, storedSite{s.Site, s.released, !s.spoke, s.standing == blamed})
 		}
 	}
