@@ -13,6 +13,8 @@ import (
 const (
 	// settleTimeout is how long a cluster may take to repair itself.
 	settleTimeout = 3 * time.Minute
+	// offerTime is how long a node may take to offer a change again, once its gateway is healthy.
+	offerTime = 1500 * time.Millisecond
 	// lockTimeout is twice the time after which a dead holder loses its lock.
 	lockTimeout = time.Minute
 )
@@ -27,6 +29,11 @@ func (s *session) settle([]string) error {
 	if !s.converges() {
 		return nil
 	}
+	time.Sleep(offerTime)
+	if !s.converges() {
+		return nil
+	}
+
 	mark := s.Timeline.Elapsed().String()
 	for _, n := range s.Gateways() {
 		if err := (&session{play: s.play, node: n}).edit(artifact(s.Kind(), "probe-"+n.Name), mark); err != nil {

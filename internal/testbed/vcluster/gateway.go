@@ -28,10 +28,11 @@ type Gateway struct {
 	product
 	n *Node
 
-	mu     sync.Mutex
-	task   *vhost.Task // of the last start
-	loaded Files
-	loads  int
+	mu      sync.Mutex
+	task    *vhost.Task // of the last start
+	loaded  Files
+	loads   int
+	signals int // the reloads of nginx that are under way
 
 	// These belong to nginx.
 	sites    *webmodel.Server
@@ -135,14 +136,6 @@ func (f Files) Containing(word string) string {
 		}
 	}
 	return ""
-}
-
-func (g *Gateway) reload(files Files) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.runs() {
-		g.load(files)
-	}
 }
 
 // load reports whether the gateway has taken the files. Its caller holds the lock.

@@ -65,9 +65,19 @@ func (g *Gateway) signalReload() error {
 		return errors.New("there is no master process")
 	}
 	master, files := g.task.Context(), g.n.Files()
+	g.signals++
 	go func() {
-		if g.n.Machine.Sleep(master, nginxSwitchTime) {
-			g.reload(files)
+		survived := g.n.Machine.Sleep(master, nginxSwitchTime)
+		g.mu.Lock()
+		defer g.mu.Unlock()
+
+		g.signals--
+		if !survived || !g.runs() {
+			return
+		}
+		g.load(files)
+		if g.signals > 0 { // the master goes straight on to the next reload
+			g.n.c.check(g.showBlocked(1))
 		}
 	}()
 	return g.showBlocked(1)
