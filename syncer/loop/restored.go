@@ -145,7 +145,7 @@ func isStillRestored(f pathFacts) bool {
 // oldFiles returns Status.Old.
 func (l *Loop) oldFiles() int {
 	count := len(l.noteSum().byGuard[GuardRestored])
-	if l.inquiry.phase == daemonStarted && l.mayAct() {
+	if l.inquiry.phase == daemonStarted && l.mayAct() && !l.root.paused { // nothing is looked at until a deployment ends
 		count += len(l.inquiry.unlooked)
 	}
 	if l.inquiry.phase == gatewayStopped {
