@@ -33,6 +33,8 @@ type fakeNginx struct {
 	prober     *webprobe.Prober
 	onCompare  func()
 	cachesRoot bool
+	// answersOne lets the other gateway have time for only the first site of a comparison.
+	answersOne bool
 }
 
 func (*fakeNginx) Owns(netip.Addr) bool         { return false }
@@ -45,7 +47,11 @@ func (f *fakeNginx) Compare(_ context.Context, keys []string) []webprobe.Opinion
 	if f.onCompare != nil {
 		f.onCompare()
 	}
-	return slices.Repeat([]webprobe.Opinion{f.other}, len(keys))
+	opinions := slices.Repeat([]webprobe.Opinion{f.other}, len(keys))
+	if f.answersOne {
+		clear(opinions[1:])
+	}
+	return opinions
 }
 
 func (f *fakeNginx) Dial(_ context.Context, _, address string) (net.Conn, error) {
@@ -274,9 +280,10 @@ func TestAnOutageCountsForAllRoutesOfItsBackend(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := released(t, filesWith("", "other"), up)
 			f.other = webprobe.Works
+			f.answersOne = true
 			f.load(t, filesWith("gzip on;", "other"), down, webprobe.Moment{})
 			f.load(t, filesWith("", "other"), down, webprobe.Moment{Released: true, Returned: true, Cleared: true})
-			f.servers = c.meanwhile
+			f.servers, f.answersOne = c.meanwhile, false
 			f.probe(t, nil)
 
 			if got := wordFor(f.load(t, filesWith("gzip on;", c.backendOfB), c.after, webprobe.Moment{})); got != c.want {

@@ -5,7 +5,7 @@ package webprobe
 
 // backendState is what the routes of one application have shown.
 type backendState struct {
-	witness  *siteState // the last route that has begun to lack it with the released files, or nil
+	witness  *siteState // a route that has begun to lack it with the released files, or nil
 	servedIn int        // the last round in which it has answered
 }
 
@@ -17,21 +17,30 @@ func (m *sites) noteBackendServes(s *siteState) {
 }
 
 // noteBackendLacks records that a route has got a new standing with the released files.
+// Another gateway has time for only a few routes, so one that works there says more than those without an answer.
 func (m *sites) noteBackendLacks(s *siteState) {
 	othersServe := m.backends[s.Backend].servedIn == m.round
-	if s.Backend != "" && s.hasOutage() && m.lacksBackend(s) && !othersServe {
+	saysMore := s.hasOutage() && m.outageOf(s.Backend) != outageHere
+	if s.Backend != "" && saysMore && m.lacksBackend(s) && !othersServe {
 		m.backends[s.Backend] = backendState{witness: s}
 	}
+}
+
+// outageOf returns outage, outageHere, or unjudged for an application that is not known to be down.
+func (m *sites) outageOf(backend string) standing {
+	witness := m.backends[backend].witness
+	if witness == nil || !witness.configured || !witness.hasOutage() || witness.Backend != backend {
+		return unjudged
+	}
+	return witness.standing
 }
 
 // standingBefore returns the standing that a failing route has without a new comparison.
 // A route that a change has sent to a stopped application has no excuse.
 func (m *sites) standingBefore(s *siteState) standing {
 	keptBackend := !s.changed || s.Backend == s.releasedBackend
-	witness := m.backends[s.Backend].witness
-	isDown := witness != nil && witness.configured && witness.hasOutage() && witness.Backend == s.Backend
-	if s.standing == unjudged && keptBackend && isDown && m.lacksBackend(s) {
-		return witness.standing
+	if keptBackend && m.lacksBackend(s) {
+		return max(s.standing, m.outageOf(s.Backend))
 	}
 	return s.standing
 }

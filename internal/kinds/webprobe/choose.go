@@ -144,6 +144,11 @@ func (m *sites) atRest() []*siteState {
 			others = keepOldest(others, s)
 		}
 	}
+
+	// Each further blamed route of a backend would delay the news of its return.
+	others = slices.DeleteFunc(others, func(s *siteState) bool {
+		return s.Backend != "" && slices.ContainsFunc(blames, func(b *siteState) bool { return b.Backend == s.Backend })
+	})
 	return slices.Concat(blames, failing, others)
 }
 

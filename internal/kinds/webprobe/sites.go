@@ -32,7 +32,7 @@ type Load struct {
 	Generation uint64 // changes with the files
 }
 
-// standing says what the failure of a site means.
+// standing says what the failure of a site means. A greater one says more.
 type standing int
 
 const (
