@@ -283,8 +283,11 @@ func TestAnOutageCountsForAllRoutesOfItsBackend(t *testing.T) {
 			f.answersOne = true
 			f.load(t, filesWith("gzip on;", "other"), down, webprobe.Moment{})
 			f.load(t, filesWith("", "other"), down, webprobe.Moment{Released: true, Returned: true, Cleared: true})
-			f.servers, f.answersOne = c.meanwhile, false
-			f.probe(t, nil)
+			f.answersOne = false
+			if c.meanwhile == up {
+				f.servers = up
+				f.probe(t, nil)
+			}
 
 			if got := wordFor(f.load(t, filesWith("gzip on;", c.backendOfB), c.after, webprobe.Moment{})); got != c.want {
 				t.Errorf("%s: %s, want %s", name, got, c.want)
