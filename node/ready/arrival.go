@@ -29,6 +29,9 @@ func (a arrival) next(now time.Time, f Facts) arrival {
 	if a.done && !reinstalled {
 		return a
 	}
+	if a.done { // these facts do not say what the gateway has loaded
+		return arrival{goal: f.newest, since: now}
+	}
 
 	if reinstalled || a.since.IsZero() || a.goal == 0 {
 		a = arrival{goal: f.newest, since: now}

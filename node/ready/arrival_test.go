@@ -147,6 +147,7 @@ func TestANewInstallationArrivesAgain(t *testing.T) {
 	a.readyAfter(5)
 
 	a.tree.Status.Filled = a.now
+	a.readyAfter(1) // the gateway is not asked until the node arrives again
 	a.tree.Loaded = 0
 	if a.readyAfter(30) {
 		t.Error("it is ready before its gateway has loaded the files")

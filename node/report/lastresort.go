@@ -17,7 +17,16 @@ type readyState struct {
 }
 
 // judge collects the facts for ready.Decide, and returns its verdict.
-func (r *Report) judge(answers []treeAnswer) (v ready.Verdict) {
+func (r *Report) judge(answers []treeAnswer) ready.Verdict {
+	v, lackedFacts := r.judgeOnce(answers)
+	if lackedFacts {
+		v, _ = r.judgeOnce(answers)
+	}
+	return v
+}
+
+// judgeOnce also reports whether the node has just begun to arrive, for which ready.Decide needs more facts.
+func (r *Report) judgeOnce(answers []treeAnswer) (v ready.Verdict, lackedFacts bool) {
 	r.ready.mu.Lock()
 	before := r.ready.state
 	r.ready.mu.Unlock()
@@ -39,7 +48,7 @@ func (r *Report) judge(answers []treeAnswer) (v ready.Verdict) {
 	defer r.ready.mu.Unlock()
 	f.VotesDue = !r.ready.state.Served && r.expectsVotes()
 	r.ready.state, v = ready.Decide(time.Now(), r.ready.state, f)
-	return v
+	return v, r.ready.state.Arrives() && !before.Arrives()
 }
 
 // readyGateway reads a state that was sent at this time, and reports whether its node is ready.
