@@ -44,3 +44,12 @@ func (m *sites) standingBefore(s *siteState) standing {
 	}
 	return s.standing
 }
+
+// hasServedBeside reports whether a failing route, or the application that it lacks, has worked with so many held paths.
+func (m *sites) hasServedBeside(s *siteState, held int) bool {
+	if s.servedBeside >= held {
+		return true
+	}
+	vouches := func(other *siteState) bool { return other.Backend == s.Backend && other.servedBeside >= held }
+	return s.Backend != "" && m.lacksBackend(s) && m.some(vouches)
+}

@@ -84,7 +84,7 @@ func (m *sites) opinionOn(s *siteState, at Moment) Opinion {
 		return NoOpinion
 	case s.standing == outageHere:
 		return NoOpinion
-	case at.Held > s.servedBeside: // a file that only this gateway has may be the cause
+	case !m.hasServedBeside(s, at.Held): // a file that only this gateway has may be the cause
 		return NoOpinion
 	case s.standing == outage:
 		return Outage
