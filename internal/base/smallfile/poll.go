@@ -7,10 +7,13 @@ import (
 	"syscall"
 )
 
-// Poll returns the content of a local file that is read very often, such as one of /proc. It has no limit.
+// Poll returns the content of a file that is read very often, such as one of /proc or of a gateway. It has no limit.
 // os.ReadFile needs more than twice the system calls, because it offers each file to the runtime's poller.
 func Poll(path string) (string, error) {
 	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if errors.Is(err, syscall.EINTR) {
+		return Poll(path)
+	}
 	if err != nil {
 		return "", &fs.PathError{Op: "open", Path: path, Err: err}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/internal/kinds/system"
 	"github.com/gatesync/gatesync/internal/kinds/webprobe"
 )
@@ -32,8 +33,8 @@ func (c *Conf) Read(pattern string) (texts []string) {
 		if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
 			continue // Reading a pipe would never end
 		}
-		text, err := os.ReadFile(file)
-		texts, c.Files, c.Complete = append(texts, string(text)), append(c.Files, file), c.Complete && err == nil
+		text, err := smallfile.Poll(file)
+		texts, c.Files, c.Complete = append(texts, text), append(c.Files, file), c.Complete && err == nil
 	}
 	return texts
 }
@@ -66,7 +67,7 @@ func (c Conf) ReadsAny(files []string) bool {
 				return (!aboveTree || filepath.IsAbs(word)) && reads(path)
 			})
 	}
-	matches := func(pattern string) bool { return slices.ContainsFunc(append(system.Glob(pattern), pattern), reads) }
+	matches := func(pattern string) bool { return reads(pattern) || slices.ContainsFunc(system.Glob(pattern), reads) }
 	return slices.ContainsFunc(c.Patterns, matches) || slices.ContainsFunc(slices.Compact(slices.Sorted(slices.Values(c.Words))), names)
 }
 

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/system"
 )
@@ -51,7 +52,7 @@ func checkedText(c kind.CheckRun, file string) string {
 		return ""
 	}
 
-	text := system.ContentOf(file)
+	text, _ := smallfile.Poll(file) // nginx reports a file that cannot be read
 	if strings.Contains(text, "include") && !system.IsBelow(system.Resolved(c.Copy), system.Resolved(file)) {
 		return ""
 	}
