@@ -34,7 +34,11 @@ func (c *Conf) Read(pattern string) (texts []string) {
 			continue // Reading a pipe would never end
 		}
 		text, err := smallfile.Poll(file)
-		texts, c.Files, c.Complete = append(texts, text), append(c.Files, file), c.Complete && err == nil
+		if err != nil {
+			c.Complete = false
+		}
+		texts = append(texts, text)
+		c.Files = append(c.Files, file)
 	}
 	return texts
 }

@@ -132,23 +132,29 @@ func (m *sites) beforeLoad(next Config) (chosen []*siteState) {
 
 // atRest returns a few failing sites and a few others, those first that were not asked for the longest time.
 func (m *sites) atRest() []*siteState {
-	var blames, failing, others []*siteState
+	var blames []*siteState
 	for _, s := range m.all {
-		switch {
-		case s.standing == blamed:
+		if s.standing == blamed {
 			blames = keepOldest(blames, s)
-		case s.URL == "" || !s.configured || s.Use == WhenChanged:
-		case s.hasOutage() || s.broken():
-			failing = keepOldest(failing, s)
-		case s.Use == Routine && (s.Limit == nil || s.Limit.Gap <= maxGap):
-			others = keepOldest(others, s)
 		}
 	}
 
 	// Each further blamed route of a backend would delay the news of its return.
-	others = slices.DeleteFunc(others, func(s *siteState) bool {
+	hasBlamedBackend := func(s *siteState) bool {
 		return s.Backend != "" && slices.ContainsFunc(blames, func(b *siteState) bool { return b.Backend == s.Backend })
-	})
+	}
+
+	var failing, others []*siteState
+	for _, s := range m.all {
+		switch {
+		case s.standing == blamed, s.URL == "", !s.configured, s.Use == WhenChanged:
+		case s.hasOutage() || s.broken():
+			failing = keepOldest(failing, s)
+		case hasBlamedBackend(s):
+		case s.Use == Routine && (s.Limit == nil || s.Limit.Gap <= maxGap):
+			others = keepOldest(others, s)
+		}
+	}
 	return slices.Concat(blames, failing, others)
 }
 

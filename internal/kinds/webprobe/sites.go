@@ -60,7 +60,6 @@ type siteState struct {
 	spoke       bool    // it has answered in its protocol with its released block
 	silent      bool    // it has not, as after `return 444`
 	inherited   bool    // it was blamed with released files before the present load
-	dispensable bool    // it is no loss if the present load lacks it
 
 	releasedBackend string // "" after a restart
 	servedBeside    int    // Moment.Held at its last good answer with all files of the disk
@@ -94,9 +93,10 @@ type sites struct {
 func (m *sites) adopt(conf Config, at Moment) {
 	before := slices.Concat(m.all, m.dormant)
 	known := make(map[Site]*siteState, len(before))
+	dispensable := make(map[*siteState]bool, len(before))
 	for _, s := range before {
 		s.inherited = s.standing == blamed && (s.inherited || m.wasRelease)
-		s.dispensable = m.isDispensable(s, at)
+		dispensable[s] = m.isDispensable(s, at)
 		s.configured = false
 		s.skipped = false
 		known[s.Site] = s
@@ -117,7 +117,7 @@ func (m *sites) adopt(conf Config, at Moment) {
 	m.dormant = nil
 	for _, s := range before {
 		switch {
-		case s.configured, !s.established, s.dispensable:
+		case s.configured, !s.established, dispensable[s]:
 		case s.path() == "/":
 			all = append(all, s)
 		default:
