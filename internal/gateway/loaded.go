@@ -105,15 +105,18 @@ type busyCache struct {
 
 func (p *Planner) busyFiles(t *Tree) ([]manifest.Commit, fate.Busy) {
 	if c := &t.busyCache; c.revision != t.Log.Revision {
-		var named *manifest.Ignore
-		if t.NamedBusy != nil {
-			named = t.NamedBusy()
-		}
 		c.revision = t.Log.Revision
 		c.recent = fate.Recent(t.Log.Rollout, t.Since)
-		c.busy = fate.BusyOn(p.Self, c.recent, named)
+		c.busy = fate.BusyOn(p.Self, c.recent, t.namedBusy())
 	}
 	return t.busyCache.recent, t.busyCache.busy
+}
+
+func (t *Tree) namedBusy() *manifest.Ignore {
+	if t.NamedBusy == nil {
+		return nil
+	}
+	return t.NamedBusy()
 }
 
 // noteLoad follows what the gateway has read of a tree. After an unknown load, a trial reloads when the edits are committed or gone.

@@ -153,25 +153,20 @@ func (p *Planner) BlamesOther(now time.Time, t *Tree) bool {
 }
 
 // suspectsFirst reports whether the main tree is judged before the others, because a certificate is rarely the cause.
-// That is not so if its changes on trial came after the failure, or are those of a file that changes all the time.
+// That is not so if its changes on trial came after the failure, or are those of a busy file.
 func (p *Planner) suspectsFirst(main *Tree) bool {
 	failure := main.Tracker.record.Failure
 	if !p.OnTrial(main) || !failure.Lasts() {
 		return true
 	}
-	commits, _ := main.Since(main.Log.Rollout.Base)
-	writes := map[manifest.Path]int{}
-	for _, c := range slices.Backward(commits) {
+
+	recent, _ := p.busyFiles(main)
+	busy := fate.BusyAnywhere(recent, main.namedBusy())
+	return slices.ContainsFunc(recent, func(c manifest.Commit) bool {
 		mayHaveStartedWith := p.isOwnEdit(c) && !main.Tracker.seenHealthy
 		mayBeCause := c.Revision <= failure.Revision || c.Retry.Of != 0 || mayHaveStartedWith
-		for _, ch := range c.Changes {
-			writes[ch.Path]++
-			if mayBeCause && writes[ch.Path] < fate.BusyCommits && !ch.New.IsDir() {
-				return true
-			}
-		}
-	}
-	return false
+		return c.Revision > main.Log.Rollout.Base && mayBeCause && !busy.HasAll(c)
+	})
 }
 
 // isSuspect reports whether a tree has a change that has not proved healthy, or is still recovering from one.

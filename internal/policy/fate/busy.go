@@ -1,12 +1,13 @@
 package fate
 
 import (
+	"math"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// A file is busy if one node has saved it more than maxSaves times in savePeriod, or if the rule `busy` names it.
+// A file is busy if it was saved more than maxSaves times in savePeriod, or if the rule `busy` names it.
 const (
 	maxSaves   = 3
 	savePeriod = time.Minute
@@ -19,11 +20,21 @@ type Busy struct {
 	saves map[manifest.Path]int
 }
 
-// BusyOn returns the busy files of a node. recent is a result of Recent, and named may be nil.
+// BusyOn returns the files that are busy on one node. recent is a result of Recent, and named may be nil.
 func BusyOn(node string, recent []manifest.Commit, named *manifest.Ignore) Busy {
+	return countSaves(recent, named, func(c manifest.Commit) bool { return c.ID.Node == node })
+}
+
+// BusyAnywhere counts the saves of all nodes, because a gateway may also try the changes of others.
+func BusyAnywhere(recent []manifest.Commit, named *manifest.Ignore) Busy {
+	return countSaves(recent, named, func(manifest.Commit) bool { return true })
+}
+
+func countSaves(recent []manifest.Commit, named *manifest.Ignore, counts func(manifest.Commit) bool) Busy {
 	b := Busy{named: named, saves: map[manifest.Path]int{}}
 	for _, c := range recent {
-		if c.ID.Node != node || c.Origin.Kind == manifest.FromAPI || !isLately(c, recent) {
+		isSave := c.Origin.Kind != manifest.FromAPI // unlike a command, a take-back or a retry
+		if !isSave || !counts(c) || !isLately(c, recent) {
 			continue
 		}
 		for _, ch := range c.Changes {
@@ -39,8 +50,14 @@ func isLately(c manifest.Commit, recent []manifest.Commit) bool {
 }
 
 // Has reports whether a file is busy.
-func (b Busy) Has(p manifest.Path) bool {
-	return b.saves[p] > maxSaves || b.named != nil && b.named.Match(p, false)
+func (b Busy) Has(p manifest.Path) bool { return b.degree(p) > 0 }
+
+// degree is 0 unless a file is busy, and grows with its saves. So it tells a program from a person who saves often.
+func (b Busy) degree(p manifest.Path) int {
+	if b.named != nil && b.named.Match(p, false) {
+		return math.MaxInt
+	}
+	return b.saves[p] / (maxSaves + 1)
 }
 
 // HasAll reports whether a commit changes only busy files.

@@ -2,7 +2,6 @@ package fate
 
 import (
 	"cmp"
-	"math"
 	"path"
 	"slices"
 	"strings"
@@ -16,8 +15,7 @@ type group struct {
 	changes []uint32           // see Retry.Changes
 	commits []*manifest.Commit // oldest first
 	oldest  manifest.Revision  // of the present versions of its files; 0 if one is removed
-	earlier int                // counts the changes of its files just before the trial
-	busy    bool               // the rule `busy` names all of its files
+	busy    int                // the highest Busy.degree of its files
 	written int64              // when its files were last written, or 0 if a copy has kept an old time
 	rested  manifest.Revision  // the last change of its files before the trial
 }
@@ -28,17 +26,9 @@ func (g *group) isWhole() bool {
 	return slices.ContainsFunc(g.commits, func(c *manifest.Commit) bool { return isWhole(*c) })
 }
 
-// restlessness grows with the number of recent changes.
-func (g *group) restlessness() int {
-	if g.busy {
-		return math.MaxInt
-	}
-	return (g.earlier + len(g.commits)) / BusyCommits
-}
-
 // groupsOf divides the changes that undo some commits. The oldest group comes first.
 // A new directory with files is in no group, because it returns with any of them.
-func groupsOf(back []manifest.Change, before, commits []manifest.Commit) (all []*group) {
+func groupsOf(back []manifest.Change, commits []manifest.Commit, busy Busy) (all []*group) {
 	tied, parents, byRoot := ties{}, map[manifest.Path]bool{}, map[manifest.Path]*group{}
 	for _, ch := range slices.Backward(back) {
 		parents[ch.Path.Dir()] = true
@@ -51,6 +41,7 @@ func groupsOf(back []manifest.Change, before, commits []manifest.Commit) (all []
 		if root := tied.root(ch.Path); root != "" {
 			g := cmp.Or(byRoot[root], &group{oldest: ch.Expect})
 			g.oldest = min(g.oldest, ch.Expect)
+			g.busy = max(g.busy, busy.degree(ch.Path))
 			g.changes, byRoot[root] = append(g.changes, uint32(i)), g
 		}
 	}
@@ -66,17 +57,6 @@ func groupsOf(back []manifest.Change, before, commits []manifest.Commit) (all []
 				g.commits, g.rested, all = []*manifest.Commit{&commits[i]}, ch.Old.Revision, append(all, g)
 			case g.last().Revision != c.Revision:
 				g.commits = append(g.commits, &commits[i])
-			}
-		}
-	}
-	for _, c := range before {
-		for _, ch := range c.Changes {
-			switch g := byRoot[ch.Path]; {
-			case g == nil || time.Duration(g.commits[0].Time-c.Time) >= BusyPeriod:
-			case c.TakesBack != 0 && c.FailedOn == "": // neither Regroup nor its retry is a write
-				g.earlier--
-			default:
-				g.earlier++
 			}
 		}
 	}

@@ -15,9 +15,6 @@ const (
 	maxGuesses = 3
 	// maxAlone is how many suspects of that last take-back are then tried one by one. Each bad one breaks the gateway again.
 	maxAlone = 20
-	// A file is suspected later for each BusyCommits changes during a trial and the BusyPeriod before it.
-	BusyCommits = 3
-	BusyPeriod  = 10 * time.Second
 	// Edits of one revision were made together if they are less than editGap apart. Times count up to maxEditAge.
 	editGap    = time.Second
 	maxEditAge = 10 * time.Minute
@@ -59,8 +56,8 @@ type Verdict struct {
 // Each verdict takes at least one of its changes from the gateway.
 func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verdict) {
 	var tried, queued, published []*group
-	for _, g := range groupsOf(back, f.Before, commits) {
-		g.busy = !slices.ContainsFunc(g.changes, func(i uint32) bool { return !Busy{named: f.Named}.Has(back[i].Path) })
+	busy := BusyAnywhere(slices.Concat(f.Before, commits), f.Named)
+	for _, g := range groupsOf(back, commits, busy) {
 		switch c := g.last(); {
 		case max(g.oldest, g.commits[0].Revision) <= f.UpTo || c.ID.Node == f.Node && InPlace(*c):
 			tried = append(tried, g)
@@ -124,11 +121,11 @@ func (v *Verdict) retry(g *group, node string, kept bool) {
 }
 
 // sortSuspects puts the most likely cause first, and returns how many groups to blame. That is one,
-// unless too many were changed together to guess among them. A file that keeps changing, such as a deny list, comes last,
+// unless too many were changed together to guess among them. A busy file, such as a deny list, comes last,
 // because its writer would go on from the old content. Of the others, those that came after the first failure are less likely.
 func (f Failure) sortSuspects(tried []*group) int {
 	innocence := func(a, b *group) int {
-		return cmp.Or(cmp.Compare(a.restlessness(), b.restlessness()),
+		return cmp.Or(cmp.Compare(a.busy, b.busy),
 			cmp.Compare(max(a.commits[0].Revision, f.Since), max(b.commits[0].Revision, f.Since)),
 			cmp.Compare(len(a.commits), len(b.commits)))
 	}

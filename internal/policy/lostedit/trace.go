@@ -63,6 +63,12 @@ func (c Command) AddTakenBack(edits map[manifest.Path]Edit, all []Change, tree s
 	}
 }
 
+// So many saves in this period are no correction by a person. Unlike fate.Busy, this decides only the exit code of a command.
+const (
+	burstSaves  = 3
+	burstPeriod = 20 * time.Second
+)
+
 // editedAfter reports whether a good edit has followed a take-back. A path that also changed during the failed trial
 // without being guilty, or several times in a short period, does not count, because a program such as fail2ban may write it.
 func (c Command) editedAfter(all []Change, back manifest.Commit) bool {
@@ -73,9 +79,9 @@ func (c Command) editedAfter(all []Change, back manifest.Commit) bool {
 		case rev < back.Revision:
 			busy[key] = true
 		case ch.Fate.State == fate.Stands && !busy[key]:
-			old := func(at int64) bool { return time.Duration(ch.Commit.Time-at).Abs() >= 2*fate.BusyPeriod }
+			old := func(at int64) bool { return time.Duration(ch.Commit.Time-at).Abs() >= burstPeriod }
 			times[key] = append(slices.DeleteFunc(times[key], old), ch.Commit.Time)
-			busy[key] = len(times[key]) >= fate.BusyCommits
+			busy[key] = len(times[key]) >= burstSaves
 		}
 	}
 	return slices.Contains(slices.Collect(maps.Values(busy)), false)
