@@ -76,6 +76,12 @@ func (d *diagnoser) certificates() {
 			Command: StartDaemon, On: r.Dead[0],
 			Advice: withoutService,
 		}
+		hasWrongClock := func(m status.MemberStatus) bool { return m.Name == f.On && breaksCertificates(clockAhead(m)) }
+		if slices.ContainsFunc(d.status.Members, hasWrongClock) {
+			d.add(Voters{skewed: []string{f.On}}.blameClocks(Finding{Code: f.Code, Severity: f.Severity, Title: f.Title}))
+			return
+		}
+
 		gone := func(m status.MemberStatus) bool { return slices.Contains(r.Dead, m.Name) && !BrieflySilent(m, d.now) }
 		if d.status.Quorum && slices.ContainsFunc(d.status.Members, gone) {
 			f.Advice = lines(f.Advice, "Only if a node is gone for good, run `gatesync remove` for it.")

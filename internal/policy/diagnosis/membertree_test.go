@@ -1,9 +1,12 @@
 package diagnosis
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gatesync/gatesync/node/status"
 )
 
 func TestAnotherGatewaysTroubleIsInTheHeadline(t *testing.T) {
@@ -80,6 +83,20 @@ func TestARefusalOnAnotherMemberIsAProblemBeforeItsWarnings(t *testing.T) {
 		f := Diagnose(s, testTime())[0]
 		if got := string(f.Severity) + " " + f.Title; got != want || f.Code != MemberTree {
 			t.Errorf("got %s %q, want %q", f.Code, got, want)
+		}
+	}
+}
+
+func TestANewCAThatWaitsForAWrongClockNeedsNoStart(t *testing.T) {
+	for ahead, want := range map[float64]string{0: StartDaemon, 7200: RunDoctor} {
+		s := healthyStatus()
+		down(2)(&s)
+		s.Members[2].ClockAhead = &ahead
+		s.CA.Replacing = &status.CAChange{Step: "renew", Dead: []string{"gw3"}}
+
+		found := Diagnose(s, testTime())
+		if !slices.ContainsFunc(found, func(f Finding) bool { return f.Code == CARotationWaits && f.Command == want }) {
+			t.Errorf("with a clock %v s ahead, the advice is not %q: %v", ahead, want, found)
 		}
 	}
 }
