@@ -194,7 +194,8 @@ func waitReason(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) stri
 	case err != nil:
 		return "the cluster: " + err.Error()
 	case len(late(res)) > 0:
-		return strings.Join(late(res), ", ") + ": " + whyLate(res)
+		names := strings.Join(late(res), ", ") + ": "
+		return names + strings.TrimPrefix(whyLate(res), names) // the reason of a single member begins with its name
 	case res.GetRollout() != "":
 		return "the rollout: `gatesync rollout status` shows how far it is"
 	}
