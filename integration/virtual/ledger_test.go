@@ -24,9 +24,10 @@ type write struct {
 	lastSeen            time.Time // on any disk
 	excused             bool      // it may be lost, because of a documented limit or because that was reported
 	reloaded            bool      // by its user
-	loaded              bool      // by some nginx
+	loadedAt            time.Time // first, by some nginx
 	untried             bool      // its user has asked for a release without a trial
 	released            bool      // it is harmful, and its spread was excused or reported
+	trace               trace     // if the settled cluster lacks it
 }
 
 func (w *write) String() string {

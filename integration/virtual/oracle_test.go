@@ -107,6 +107,7 @@ type oracle struct {
 // machine is what the oracle knows about a node.
 type machine struct {
 	faults     map[fact]bool
+	spans      []span             // of all faults since the cluster settled
 	suffered   map[fact]time.Time // when each fault or event has last ended, since the cluster settled
 	readySince time.Time          // zero while it is not ready
 	harmedAt   time.Time          // when its gateway was last seen with a bad file
@@ -115,6 +116,12 @@ type machine struct {
 	edits      []*write           // that no command has reported on
 	joins      bool               // it is new, and has not been ready
 	jobs       int                // that run under the lock
+}
+
+// span is the time of one fault. While it lasts, its end is zero.
+type span struct {
+	fault      fact
+	begin, end time.Time
 }
 
 func newOracle(c *vcluster.Cluster) *oracle {
@@ -156,6 +163,14 @@ func (m *machine) had(since time.Time, faults ...fact) bool {
 	return false
 }
 
+// hadAt reports whether a machine had one of some faults at a time, or had not yet reconnected after it.
+func (m *machine) hadAt(t time.Time, faults ...fact) bool {
+	return slices.ContainsFunc(m.spans, func(s span) bool {
+		recovered := !s.end.IsZero() && t.Sub(s.end) > reconnectTime
+		return slices.Contains(faults, s.fault) && !s.begin.After(t) && !recovered
+	})
+}
+
 // troubled returns the nodes that have had one of some faults since a time.
 func (o *oracle) troubled(since time.Time, faults ...fact) []*vcluster.Node {
 	return slices.DeleteFunc(o.c.Nodes(), func(n *vcluster.Node) bool { return !o.of(n).had(since, faults...) })
@@ -166,7 +181,9 @@ func (o *oracle) note(n *vcluster.Node, f fact) { o.facts[f], o.of(n).suffered[f
 func (o *oracle) begin(n *vcluster.Node, fault fact) {
 	defer o.lock()()
 	o.note(n, fault)
-	o.of(n).faults[fault] = true
+	m := o.of(n)
+	m.faults[fault] = true
+	m.spans = append(m.spans, span{fault: fault, begin: time.Now()})
 }
 
 func (o *oracle) end(n *vcluster.Node, faults ...fact) {
@@ -175,6 +192,12 @@ func (o *oracle) end(n *vcluster.Node, faults ...fact) {
 		if o.of(n).faults[f] {
 			o.note(n, f)
 			delete(o.of(n).faults, f)
+		}
+	}
+
+	for i, s := range o.of(n).spans {
+		if s.end.IsZero() && slices.Contains(faults, s.fault) {
+			o.of(n).spans[i].end = time.Now()
 		}
 	}
 }

@@ -51,6 +51,9 @@ func (s *session) settle([]string) error {
 	if s.oracle.knows(lockUsed) {
 		s.tryLock()
 	}
+	if err := s.oracle.traceLosses(); err != nil {
+		return err
+	}
 	s.oracle.settled()
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
@@ -14,10 +15,9 @@ import (
 
 // What the daemons log. A limit applies only if a node has said that it does, and the faults explain that.
 const (
-	saidMoved    = "a rollout continues"
-	saidOffered  = "a change is offered again"
-	saidUntried  = "a change is committed without a trial"
-	saidSetAside = `why="set aside`
+	saidMoved   = "a rollout continues"
+	saidOffered = "a change is offered again"
+	saidUntried = "a change is committed without a trial"
 )
 
 // loaded judges each start and each reload of nginx.
@@ -25,7 +25,7 @@ func (o *oracle) loaded(files vcluster.Files) {
 	defer o.lock()()
 	o.counts["loads"]++
 	for _, w := range o.ledger.where(func(w *write) bool { return w.node != nil && w.content != "" && files[w.file] == w.content }) {
-		w.loaded = true
+		w.loadedAt = cmp.Or(w.loadedAt, time.Now())
 		if w.isHarmful() && !w.released {
 			o.checkSpread(w)
 		}
@@ -34,38 +34,53 @@ func (o *oracle) loaded(files vcluster.Files) {
 
 // checkSpread checks that only one gateway runs a harmful change.
 func (o *oracle) checkSpread(w *write) {
-	serving := lists.Count(o.c.Gateways(), func(n *vcluster.Node) bool { return n.Gateway.Serves()[w.file] == w.content })
+	serving := lists.Filter(o.c.Gateways(), func(n *vcluster.Node) bool { return n.Gateway.Serves()[w.file] == w.content })
 	switch {
-	case serving <= 1:
+	case len(serving) <= 1:
 	case o.excusesRelease(w):
 		w.released = true
-	case !o.excuse(limitSubstitute, serving <= 1+o.substitutes(w)):
+	case !o.excuse(limitSubstitute, len(serving) <= 1+o.replaced(w, serving)):
 		w.released = true
-		o.report(ruleBad, fmt.Sprintf("%d gateways run %s", serving, w))
+		o.report(ruleBad, fmt.Sprintf("%d gateways run %s", len(serving), w))
 	}
 }
 
-// substitutes counts the gateways that a fault has made try a change in the place of another.
-func (o *oracle) substitutes(w *write) int {
-	if len(o.troubled(w.at.Add(-reconnectTime))) == 0 {
-		return 0
-	}
-	return o.c.Timeline.Count(w.at, saidMoved) + o.c.Timeline.Count(w.at, saidOffered)
+// disabling returns the faults with which a gateway can give no verdict.
+func disabling() []fact { return []fact{noPower, frozen, noDaemon, noGateway, noDirectory, badLink} }
+
+// replaced counts the gateways that run a change, and that another one has replaced in its trial after a fault of their own.
+func (o *oracle) replaced(w *write, serving []*vcluster.Node) int {
+	interrupted := lists.Count(serving, func(n *vcluster.Node) bool { return o.of(n).had(w.loadedAt, disabling()...) })
+	newTrials := len(o.c.Timeline.Times(w.at, saidMoved)) + len(o.c.Timeline.Times(w.at, saidOffered))
+	return min(interrupted, newTrials)
 }
 
 // excusesRelease reports whether no trial could have found the harm of a change.
 func (o *oracle) excusesRelease(w *write) bool {
-	hadNoBackend := w.replaced != nil && portOf(w.text) == vcluster.WrongPort && o.backendsUpAt[o.goodPort(w.file)].After(w.at)
+	hadNoBackend := w.replaced != nil && portOf(w.text) == vcluster.WrongPort && o.backendsUpAt[o.goodPort(w.file)].After(w.loadedAt)
 	brokenBefore := len(o.ledger.where(func(v *write) bool {
 		sameSite := v.file == w.file || portOf(v.text) != vcluster.WrongPort
 		return v.released && sameSite && v.outlasts(w)
 	})) > 0
 
-	since := w.at.Add(-reconnectTime)
-	couldTry := func(n *vcluster.Node) bool { return !o.of(n).had(since) && !o.of(w.node).had(since, badLink, frozen) }
-	declared := o.c.Timeline.Count(w.at, saidUntried) > 0 && !slices.ContainsFunc(o.c.Gateways(), couldTry)
+	return w.untried || o.excuse(limitBackendDown, hadNoBackend || brokenBefore) || o.excuse(limitNoGateway, o.noneCouldTry(w))
+}
 
-	return w.untried || o.excuse(limitBackendDown, hadNoBackend || brokenBefore) || o.excuse(limitNoGateway, declared)
+// noneCouldTry reports whether the author of a change has declared it untried while no gateway ran within its reach.
+func (o *oracle) noneCouldTry(w *write) bool {
+	tree, _, _ := strings.Cut(w.file, "/")
+	declarations := o.c.Timeline.Times(w.at, " "+w.node.Name+" ", saidUntried, "tree="+tree)
+
+	return slices.ContainsFunc(declarations, func(at time.Time) bool {
+		couldTry := func(n *vcluster.Node) bool {
+			if n == w.node {
+				return !o.of(n).hadAt(at, noPower, noGateway, noDirectory)
+			}
+			return !o.of(n).hadAt(at, disabling()...) && !o.of(w.node).hadAt(at, badLink, frozen)
+		}
+		spreadEarlier := w.spread && w.spreadAt.Before(at)
+		return !spreadEarlier && !slices.ContainsFunc(o.c.Gateways(), couldTry)
+	})
 }
 
 // goodPort returns the backend of a site's last good version.
@@ -89,7 +104,7 @@ func (o *oracle) correction(w *write) []string {
 
 // isInnocent reports whether a write must end up on all gateways, although no command has promised that.
 func (o *oracle) isInnocent(w *write) bool {
-	accepted := !w.published || w.loaded
+	accepted := !w.published || !w.loadedAt.IsZero()
 	return w.node != nil && accepted && !w.excused && !w.isBad()
 }
 
@@ -113,19 +128,26 @@ func (o *oracle) lostConflict(edit *write) bool {
 }
 
 // lostToOwnCommit reports whether the cluster has an earlier edit of the same node, which reached no other before a power cut.
+// The later edit must be a saved copy.
 func (o *oracle) lostToOwnCommit(edit *write) bool {
 	winner := o.ledger.find(edit.file, edit.node.Files()[edit.file])
-	m := o.of(edit.node)
-	if !o.facts[authorFirst] || winner == nil || winner.node != edit.node || !m.had(edit.at, noPower) {
+	if !o.facts[authorFirst] || winner == nil || winner.node != edit.node || !edit.trace.hasCopy {
 		return false
 	}
-	return !winner.spread || winner.spreadAt.After(edit.at)
+
+	return slices.ContainsFunc(o.of(edit.node).spans, func(s span) bool {
+		wasOnTrial := !winner.spread || winner.spreadAt.After(s.begin)
+		return s.fault == noPower && !s.begin.Before(edit.at) && wasOnTrial
+	})
 }
 
-// wasSetAsideTwice reports whether a second fault has interrupted the second trial of a change.
+// wasSetAsideTwice reports whether a fault has also interrupted the second trial of a change.
 func (o *oracle) wasSetAsideTwice(w *write) bool {
-	timeline := o.c.Timeline
-	return len(o.troubled(w.at)) > 0 && timeline.Count(w.at, saidOffered) > 0 && timeline.Count(w.at, saidSetAside) > 1
+	offeredAt := w.trace.offeredAt
+	if offeredAt.IsZero() || !w.trace.endsSetAside {
+		return false
+	}
+	return len(o.troubled(offeredAt.Add(-reconnectTime), disabling()...)) > 0
 }
 
 // badFile returns the name of a file with a typo or a harm, or "".

@@ -3,7 +3,7 @@ package vcluster
 import (
 	"context"
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -80,18 +80,18 @@ func (c *console) String() string {
 	return c.text.String()
 }
 
-// Count returns how many lines since some time contain a text.
-func (l *Timeline) Count(since time.Time, text string) (count int) {
+// Times returns the times of the lines since some time that contain all of some texts.
+func (l *Timeline) Times(since time.Time, texts ...string) (times []time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	from := since.Sub(l.begun).Truncate(time.Millisecond).Seconds()
+	from := since.Sub(l.begun).Truncate(time.Millisecond)
 	for line := range strings.Lines(l.text.String()) {
-		if !strings.Contains(line, text) {
+		if slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(line, text) }) {
 			continue
 		}
-		if at, err := strconv.ParseFloat(strings.Fields(line)[0], 64); err == nil && at >= from {
-			count++
+		if at, err := time.ParseDuration(strings.Fields(line)[0] + "s"); err == nil && at >= from {
+			times = append(times, l.begun.Add(at))
 		}
 	}
-	return count
+	return times
 }

@@ -1,0 +1,59 @@
+package virtual
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/policy/fate"
+)
+
+// trace is what a user can find out about a lost write.
+type trace struct {
+	hasCopy      bool      // its node lists a saved copy of its file
+	offeredAt    time.Time // when its file was offered again after it had been set aside, or zero
+	endsSetAside bool      // the last revision of its file sets it aside
+}
+
+// traceLosses finds the trace of each innocent write that a cluster with trials has lost.
+func (o *oracle) traceLosses() error {
+	unlock := o.lock()
+	files := o.c.Gateways()[0].Files()
+	lost := o.ledger.where(func(w *write) bool {
+		return o.facts[authorFirst] && o.isInnocent(w) && !o.ledger.shows(files, w) && slices.Contains(o.c.Gateways(), w.node)
+	})
+	unlock() // commands take virtual time, which stands still while a goroutine waits for this lock
+
+	for _, w := range lost {
+		found, err := traceOf(w)
+		if err != nil {
+			return err
+		}
+		w.trace = found
+	}
+	return nil
+}
+
+func traceOf(w *write) (found trace, err error) {
+	tree, path, _ := strings.Cut(w.file, "/")
+	found.hasCopy = strings.Contains(w.node.Ask("conflicts").Output, path)
+
+	var newestFirst []struct {
+		Time    time.Time `json:"time"`
+		Message string    `json:"message"`
+	}
+	log := w.node.Ask("log", "--json", "--tree", tree, path).Output
+	if err := json.Unmarshal([]byte(log), &newestFirst); err != nil {
+		return trace{}, fmt.Errorf("read the log of %s: %w: %s", w.file, err, log)
+	}
+
+	found.endsSetAside = len(newestFirst) > 0 && fate.IsSetAside(newestFirst[0].Message)
+	for _, revision := range newestFirst {
+		if strings.HasSuffix(revision.Message, string(fate.WasSetAside)) && revision.Time.After(w.at) {
+			found.offeredAt = revision.Time
+		}
+	}
+	return found, nil
+}
