@@ -50,9 +50,20 @@ func disabling() []fact { return []fact{noPower, frozen, noDaemon, noGateway, no
 
 // replaced counts the gateways that run a change, and that another one has replaced in its trial after a fault of their own.
 func (o *oracle) replaced(w *write, serving []*vcluster.Node) int {
-	interrupted := lists.Count(serving, func(n *vcluster.Node) bool { return o.of(n).had(w.loadedAt, disabling()...) })
+	interrupted := lists.Count(serving, func(n *vcluster.Node) bool {
+		return o.of(n).had(w.loadedAt, disabling()...) || o.failsByHeldFile(n, w)
+	})
 	newTrials := len(o.c.Timeline.Times(w.at, saidMoved)) + len(o.c.Timeline.Times(w.at, saidOffered))
 	return min(interrupted, newTrials)
+}
+
+// failsByHeldFile reports whether a gateway was broken before a change, by a file that it has held since it joined.
+func (o *oracle) failsByHeldFile(n *vcluster.Node, change *write) bool {
+	serves := n.Gateway.Serves()
+	return len(o.ledger.where(func(w *write) bool {
+		isHeld := w.node == n && w.beforeJoin && serves[w.file] == w.content
+		return isHeld && w.isHarmful() && w.at.Before(change.at)
+	})) > 0
 }
 
 // excusesRelease reports whether no trial could have found the harm of a change.

@@ -273,7 +273,7 @@ func TestAnOutageCountsForAllRoutesOfItsBackend(t *testing.T) {
 
 	const up, down = "a/80/200 b/80/200", "a/80/502 b/80/200"
 	for name, c := range map[string]struct{ meanwhile, backendOfB, after, want string }{
-		"it stays down":          {down, "other", down, "untested"},
+		"it stays down":          {down, "other", down, "unasked"},
 		"it was back":            {up, "other", down, "fails"},
 		"a site is sent into it": {down, "app", "a/80/502 b/80/502", "fails"},
 	} {

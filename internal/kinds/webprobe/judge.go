@@ -148,7 +148,7 @@ func (m *sites) verdict(at Moment) (v Verdict) {
 
 		if s.standing == outageHere && !at.Approved {
 			worksOnlyElsewhere = true
-			v.Abstains = v.Abstains || s.changed && !at.Released
+			v.Abstains = v.Abstains || s.affected && !at.Released
 		}
 		mayServe = mayServe || s.URL != "" && !s.hasOutage() && !s.silent
 	}

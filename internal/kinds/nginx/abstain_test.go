@@ -1,0 +1,32 @@
+package nginx
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/gatesync/gatesync/internal/kinds/webprobe"
+)
+
+func TestAnotherGatewayTriesWhatCanAffectASiteThatFailsOnlyHere(t *testing.T) {
+	const up, down = "a/80/200 b/80/200", "a/80/200 b/80/502"
+	for name, c := range map[string]struct {
+		files    webprobe.Config
+		abstains bool
+	}{
+		"an edit of that site": {filesOf("a/80/200 b/80/201", ""), true},
+		"a shared setting":     {filesOf(up, "gzip on;"), true},
+		"an edit of another":   {filesOf("a/80/201 b/80/200", ""), false},
+		"a ban":                {filesOf(up, "deny 192.0.2.1;"), false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := released(t, filesOf(up, ""), up)
+			f.other = webprobe.Works
+			f.servers = down
+			f.probe(t, nil)
+
+			if v := f.load(t, c.files, down, webprobe.Moment{}); v.Err != nil || v.Abstains != c.abstains {
+				t.Errorf("%s: %+v", name, v)
+			}
+		})
+	}
+}
