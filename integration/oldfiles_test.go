@@ -155,3 +155,25 @@ func TestResyncWithClusterWinsSendsNothing(t *testing.T) {
 	n.must("resync")
 	b.waitTree(time.Minute, edited, b.nodes...)
 }
+
+//test:medium
+func TestWaitIsSilentAboutRepairedDamage(t *testing.T) {
+	b := newBackupBed(t)
+	n := b.nodes[1]
+	n.stop()
+	b.shell(n, "echo garbage >api/d")
+	n.must("resync", "--cluster-wins")
+	n.start()
+	if a := n.ask("wait"); a.code != 0 || strings.Contains(a.stderr, "api/d") {
+		t.Errorf("after a repair: %+v", a)
+	}
+
+	// The setting also replaces edits that no operator has called damage.
+	n.stop()
+	n.must("config", "set", "cluster_wins", "true")
+	b.shell(n, "echo edit >api/d")
+	n.start()
+	if a := n.ask("wait"); a.code != 0 || !strings.Contains(a.stderr, "api/d") {
+		t.Errorf("after a start with cluster_wins: %+v", a)
+	}
+}

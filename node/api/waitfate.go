@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/internal/policy/lostedit"
+	"github.com/gatesync/gatesync/internal/state/treestate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -141,11 +142,17 @@ func (w *waiter) report(res *pb.WaitResponse) error {
 }
 
 func (w *waiter) reportTree(t *trees.Tree, recent []lostedit.Change, res *pb.WaitResponse) error {
+	// A repair closes its edits before it removes its request, so the request is read first.
+	repairing := w.cfg.Rules != nil && treestate.Of(w.cfg.Rules.Settings().DataDir, t.Config.Name).RepairRequested()
 	edits, after, err := t.Syncer.Worktree().LostEdits()
 	view, known := w.cfg.Log.View(t.Config.Name)
 	if err != nil || !known {
 		return err
 	}
+	if repairing {
+		lostedit.CloseRepaired(edits)
+	}
+
 	w.command.AddTakenBack(edits, recent, t.Config.Name, after)
 	var reported []lostedit.Edit
 	for _, p := range slices.Sorted(maps.Keys(edits)) {

@@ -1,9 +1,11 @@
 package lostedit
 
 import (
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -32,8 +34,20 @@ type Edit struct {
 	Copy  string // the id of the saved copy, or ""
 
 	Mentioned bool
-	Closed    int64 // when a command failed for it; 1 if the path was written again; otherwise 0
+	Closed    int64 // when a command failed for it; 1 if the path was written again or repaired; otherwise 0
 	Followed  bool  // this node has made a good edit after the take-back; it is not stored
+}
+
+// CloseRepaired ends the reports about the files that a start has replaced for `resync --cluster-wins`. It returns those edits.
+func CloseRepaired(edits map[manifest.Path]Edit) (closed []Edit) {
+	for _, p := range slices.Sorted(maps.Keys(edits)) {
+		if e := edits[p]; repair.CopyCause(e.Why) == "cluster_wins" {
+			e.Closed = 1
+			edits[p] = e
+			closed = append(closed, e)
+		}
+	}
+	return closed
 }
 
 // Command is a command that reports on the edits of one tree.

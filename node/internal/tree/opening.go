@@ -20,6 +20,7 @@ import (
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
+	"github.com/gatesync/gatesync/internal/policy/lostedit"
 	"github.com/gatesync/gatesync/internal/policy/openfile"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/policy/pair"
@@ -350,9 +351,22 @@ func (o opening) endRepair(ctx context.Context) {
 	if err := await.Change(ctx, o.Syncer.NextRound, func() bool { return !o.Syncer.Starting() }); err != nil {
 		return
 	}
+
+	if err := o.closeRepairedEdits(); err != nil {
+		o.of.owner.logger.Warn("cannot note what a repair has discarded, so the next wait lists it", "err", err)
+	}
 	if err := o.of.files.EndRepair(); err != nil {
 		o.of.owner.logger.Warn("cannot note the end of a repair, so the cluster also wins at the next start", "err", err)
 	}
+}
+
+// closeRepairedEdits keeps commands from reporting the damage that a repair has discarded as lost edits.
+func (o opening) closeRepairedEdits() error {
+	edits, _, err := o.Syncer.Worktree().LostEdits()
+	if err != nil {
+		return err
+	}
+	return o.Syncer.Worktree().SaveLostEdits(lostedit.CloseRepaired(edits))
 }
 
 func (o opening) pauseHooks(ctx context.Context) (func(), error) { return o.Release.PauseHooks(ctx) }
