@@ -136,12 +136,35 @@ func message(err error) string {
 		return "interrupted"
 	case err.Error() == context.DeadlineExceeded.Error():
 		return "no answer in time; `gatesync status` shows which members answer"
-	case errors.Is(err, cluster.ErrNoQuorum) && errors.As(err, &noDaemonError{}):
-		return err.Error() + "\n`gatesync status` on a running member shows the missing members; local edits are kept until the quorum returns"
 	case errors.Is(err, cluster.ErrNoQuorum):
-		return err.Error() + "\nsee `gatesync status` for the missing members; local edits are kept until the quorum returns"
+		return err.Error() + "\n" + quorumAdvice(err)
 	}
 	return strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "the time ran out")
+}
+
+// repairError is the error of a command that leaves a repair by `resync --cluster-wins` unfinished.
+type repairError struct {
+	error
+	pending bool // the node continues the repair by itself
+}
+
+func (e repairError) Unwrap() error { return e.error }
+
+// quorumAdvice says where to find the missing members, and what becomes of local edits.
+func quorumAdvice(err error) string {
+	members := "see `gatesync status` for the missing members"
+	if errors.As(err, &noDaemonError{}) {
+		members = "`gatesync status` on a running member shows the missing members"
+	}
+
+	repair, unfinished := errors.AsType[repairError](err)
+	switch {
+	case !unfinished:
+		return members + "; local edits are kept until the quorum returns"
+	case repair.pending:
+		return members + "; the pending repair replaces local edits when this node reaches a quorum"
+	}
+	return members + "\nthe daemon may send the remaining local edits when the quorum returns; stop it, and repeat the command"
 }
 
 // wrongFlag says what is wrong with a flag. When the command itself is unknown, it

@@ -4,14 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/policy/repair"
+	"github.com/gatesync/gatesync/internal/state/treestate"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -80,4 +83,26 @@ func TestMessagesExplainATimeout(t *testing.T) {
 	if got := message(explainEarlyTimeout(errors.New("full disk"), time.Second)); got != "full disk" {
 		t.Errorf("got %q", got)
 	}
+}
+
+func TestMessagesSayWhatBecomesOfEditsWithoutAQuorum(t *testing.T) {
+	a := &app{dataDir: t.TempDir(), Program: Program{Stderr: io.Discard}}
+	expect := func(r resyncReport, want string) {
+		t.Helper()
+		r.app = a
+		err := r.fail(cluster.ErrNoQuorum)
+		if got := message(a.withPendingRepair(err)); !strings.Contains(got, want) || exitCode(err) != exitNoQuorum {
+			t.Errorf("got %q and code %d, want %q", got, exitCode(err), want)
+		}
+	}
+
+	expect(resyncReport{}, "local edits are kept")
+	expect(resyncReport{clusterWins: true, dryRun: true}, "local edits are kept")
+	expect(resyncReport{clusterWins: true}, "the daemon may send")
+
+	if err := treestate.Of(a.dataDir, "web").RequestRepair(); err != nil {
+		t.Fatal(err)
+	}
+	expect(resyncReport{clusterWins: true}, "repair replaces local edits")
+	expect(resyncReport{}, "repair replaces local edits")
 }

@@ -58,7 +58,7 @@ func (p Program) Run(ctx context.Context, args []string) int {
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err != nil && !isSilent(err) {
-		fmt.Fprintf(p.Stderr, "gatesync: %s\n", message(err))
+		fmt.Fprintf(p.Stderr, "gatesync: %s\n", message(a.withPendingRepair(err)))
 	}
 	return exitCode(err)
 }

@@ -231,6 +231,9 @@ func (r *resyncReport) fail(failure error) error {
 	if r.clusterWins {
 		r.app.mentionOpenRepair()
 	}
+	if r.clusterWins && !r.dryRun {
+		failure = repairError{error: failure}
+	}
 
 	files := r.summary.GetFiles()
 	if len(files.GetUndo()) > 0 {

@@ -111,6 +111,14 @@ func (a *app) mentionOpenRepair() {
 	}
 }
 
+// withPendingRepair marks the error of any command if a repair is still requested.
+func (a *app) withPendingRepair(err error) error {
+	if len(treestate.RepairRequests(a.dataDir)) == 0 {
+		return err
+	}
+	return repairError{error: err, pending: true}
+}
+
 // requireOwnVersion refuses a daemon that may not know --cluster-wins, and would send the damage.
 func (a *app) requireOwnVersion(ctx context.Context, c pb.LocalClient) error {
 	s, err := client.Status(ctx, c)
