@@ -104,7 +104,12 @@ func (a *app) writeBackup(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	skipped, err := offline.Backup(ctx, cfg, a.Version, out)
+
+	var skipped uint64
+	err = a.keepDataOwner(func() (err error) {
+		skipped, err = offline.Backup(ctx, cfg, a.Version, out)
+		return err
+	})
 	if err == nil && skipped > 0 {
 		fmt.Fprintf(a.Stderr, "gatesync: the last %d entries of this node's log may not be committed, so they are not in the backup; "+
 			"start the daemon to include them\n", skipped)

@@ -124,7 +124,15 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, via string) (made offline.M
 		return made, usage(cmd, errors.New("--token is missing: `gatesync token` on a member prints one"))
 	}
 	o.Via = via
-	return offline.Join(cmd.Context(), cfg, o)
+	if !f.again {
+		return offline.Join(cmd.Context(), cfg, o)
+	}
+
+	err = a.keepDataOwner(func() (err error) {
+		made, err = offline.Join(cmd.Context(), cfg, o)
+		return err
+	})
+	return made, err
 }
 
 // joinSettings returns the settings of a node that joins, and its options except for Via and Secret. The settings

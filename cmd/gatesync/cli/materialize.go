@@ -108,7 +108,7 @@ func (a *app) materialize(ctx context.Context, cfg config.Config, req *pb.Materi
 		return pieces.Each(stream, err, m.take)
 	})
 	if notRunning(err) { // the data directory has the same
-		err = offline.Materialize(ctx, cfg, req, m.take)
+		err = a.keepDataOwner(func() error { return offline.Materialize(ctx, cfg, req, m.take) })
 	}
 	m.bar.end()
 	original := m.head.GetRootAccess()
