@@ -177,3 +177,18 @@ func TestWaitIsSilentAboutRepairedDamage(t *testing.T) {
 		t.Errorf("after a start with cluster_wins: %+v", a)
 	}
 }
+
+//test:medium
+func TestHeldNamesRestoreForADirectoryMissingAtTheStart(t *testing.T) {
+	b := newBackupBed(t)
+	n := b.nodes[1]
+	n.stop()
+	b.shell(n, `rm -r "$1"`)
+	n.start()
+	if a := n.ask("held"); !strings.Contains(a.stdout, "`gatesync restore`") || strings.Contains(a.stderr, "approve") {
+		t.Errorf("held: %+v", a)
+	}
+
+	n.must("restore")
+	b.waitTree(time.Minute, b.current, b.nodes...)
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 func (a *app) heldCmd() *cobra.Command {
@@ -98,33 +99,64 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 	for ; !all && depth > 0 && len(groups) > maxListed; groups = heldByPath(items, depth) {
 		depth = min(depth, 16) - 1
 	}
-	rows, unfit, others := [][]string{{"TREE", "GUARD", "CHANGE", "SINCE", "PATH", "WHY"}}, false, false
+	rows := [][]string{{"TREE", "GUARD", "CHANGE", "SINCE", "PATH", "WHY"}}
+	unfit := false
 	for _, g := range groups {
 		x := g.first
-		unfit, others = unfit || x.GetGuard() == "unfit", others || x.GetGuard() != "unfit"
+		unfit = unfit || x.GetGuard() == "unfit"
 		why := a.fromOtherNode(x.GetWhy())
+		if loop.Guard(x.GetGuard()) == loop.GuardRoot { // only its reason names the command to paste
+			why = a.advise(x.GetWhy())
+		}
 		rows = append(rows, []string{x.GetTree(), x.GetGuard(), cmp.Or(x.GetChange(), "-"), stamp(x.GetTimeNs()), g.path(), why})
 	}
 	fittedTable(a.textOut(), rows)
 	if len(groups) < len(items) {
 		fmt.Fprintf(a.textErr(), "\n%s in all; --all lists each one\n", text.Plural(len(items), "path"))
 	}
-	if advice := importAdvice(items); advice != "" {
+	if advice := cmp.Or(importAdvice(items), a.heldAdvice(items)); advice != "" {
 		printFitted(a.textErr(), a.advise(advice))
-	} else if others {
-		where := "here"
-		if a.otherNode != "" {
-			where = "on " + text.Name(a.otherNode)
-		}
-		printFitted(a.textErr(), a.advise(
-			"\n`gatesync restore [PATH…]` restores the cluster's files "+where+", and saves the local ones as copies.\n"+
-				"`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n"))
 	}
 	if unfit {
 		printFitted(a.textErr(),
 			"\nunfit paths cannot be replicated: change or remove them, or add them to the tree's `ignore` in gatesync.yaml\n")
 	}
 	return a.printFacts(facts)
+}
+
+// heldAdvice explains the commands that can end some of the holds. It leaves out a tree whose directory
+// cannot be used, because the reason of that hold names the remedy.
+func (a *app) heldAdvice(items []*pb.HeldItem) string {
+	unusable := map[string]bool{}
+	for _, x := range items {
+		if loop.Guard(x.GetGuard()) == loop.GuardRoot {
+			unusable[x.GetTree()] = true
+		}
+	}
+
+	var canRestore, canApprove bool
+	for _, x := range items {
+		guard := loop.Guard(x.GetGuard())
+		if unusable[x.GetTree()] || guard == loop.GuardUnfit || guard == loop.GuardUnlinked {
+			continue
+		}
+		canApprove = true
+		canRestore = canRestore || !guard.IsUnread()
+	}
+
+	where := "here"
+	if a.otherNode != "" {
+		where = "on " + text.Name(a.otherNode)
+	}
+
+	advice := ""
+	if canRestore {
+		advice += "`gatesync restore [PATH…]` restores the cluster's files " + where + ", and saves the local ones as copies.\n"
+	}
+	if canApprove {
+		advice += "`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n"
+	}
+	return optional("\n%s", advice)
 }
 
 // maxDepth is more than the number of elements of any path in a tree.

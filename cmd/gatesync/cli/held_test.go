@@ -55,3 +55,20 @@ func TestAppliedLineSetsFailedNodesApart(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestHeldAdvisesOnlyCommandsThatWork(t *testing.T) {
+	missing := &pb.HeldItem{Tree: "web", Guard: "root"}
+	for want, items := range map[string][]*pb.HeldItem{
+		"":                {missing, {Tree: "web", Guard: "mass-delete"}},
+		"restore approve": {missing, {Tree: "certs", Guard: "mass-delete"}},
+		"approve":         {{Tree: "web", Guard: "unread"}},
+	} {
+		var commands []string
+		for _, match := range advisedCommand.FindAllStringSubmatch((&app{}).heldAdvice(items), -1) {
+			commands = append(commands, match[1])
+		}
+		if got := strings.Join(commands, " "); got != want {
+			t.Errorf("%v: got %q, want %q", items, got, want)
+		}
+	}
+}

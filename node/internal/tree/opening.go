@@ -77,7 +77,12 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		if p.mover.Strayed() { // the records describe the other directory
 			return nil, errStrayed
 		}
-		return n.Apart.OpenRoot(t.Name, gate, at.Root, common.RootOptions)
+
+		opened, err := n.Apart.OpenRoot(t.Name, gate, at.Root, common.RootOptions)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("%w (%w)", vfs.ErrRootMissing, err) // that error names the remedy
+		}
+		return opened, err
 	}
 	if first {
 		p.repairs = p.files.RepairRequested()
