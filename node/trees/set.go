@@ -1,6 +1,7 @@
 package trees
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -144,6 +145,7 @@ func (s *Set) Add(t *Tree) {
 	t.job = &catchUpJob{}
 	if has(s.wanted, t.Config.Name) {
 		s.list = append(s.list, t)
+		slices.SortFunc(s.list, func(a, b *Tree) int { return cmp.Compare(a.Config.Name, b.Config.Name) }) // trees open in any order
 		s.updateWhole()
 	}
 }

@@ -13,8 +13,10 @@ import (
 
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -80,28 +82,43 @@ func importAdvice(items []*pb.HeldItem) string {
 	return strings.Join(lines, "\n") + "\nThe import then goes on by itself, or at once with `gatesync retry`.\n"
 }
 
-// onlyHeldTree returns the tree that has all held changes of a node, or "".
-func onlyHeldTree(ctx context.Context, holder pb.LocalClient) string {
-	res, _ := holder.Held(ctx, &pb.HeldRequest{}) // the next call reports an error
-	if items := res.GetItems(); len(items) > 0 && items[0].GetTree() == items[len(items)-1].GetTree() {
-		return items[0].GetTree()
+// findHeld returns what `diff --held` compares. The default is the tree that has all held changes.
+// If nothing is held, no tree has to be chosen, and the result may name none.
+func findHeld(ctx context.Context, own client.Client, holder pb.LocalClient, tree string, paths []string) (client.Location, error) {
+	if tree != "" || len(paths) > 0 {
+		return own.FindTree(ctx, tree, paths, history.Point{})
 	}
-	return ""
+
+	res, err := holder.Held(ctx, &pb.HeldRequest{Look: true})
+	if err != nil {
+		return client.Location{}, err
+	}
+	items := res.GetItems()
+	if len(items) > 0 && items[0].GetTree() == items[len(items)-1].GetTree() {
+		tree = items[0].GetTree()
+	}
+
+	at, err := own.FindTree(ctx, tree, nil, history.Point{})
+	if len(items) == 0 && errors.Is(err, client.ErrChooseTree) {
+		return at, nil
+	}
+	return at, err
 }
 
 // diffHeld compares the cluster's files with the changes that a node holds.
 func (a *app) diffHeld(ctx context.Context, on nodeChoice, tree string, paths []string) error {
 	show := func(ctx context.Context, own, holder pb.LocalClient) error {
-		if tree == "" && len(paths) == 0 {
-			tree = onlyHeldTree(ctx, holder)
-		}
-		at, err := a.client(own).FindTree(ctx, tree, paths, history.Point{})
+		c := a.client(own)
+		at, err := findHeld(ctx, c, holder, tree, paths)
 		if err != nil {
 			return err
 		}
-		c, changes, err := a.client(own).HeldChanges(ctx, holder, at)
-		if err != nil {
-			return err
+
+		var changes []manifest.Committed
+		if at.Tree != "" {
+			if c, changes, err = c.HeldChanges(ctx, holder, at); err != nil {
+				return err
+			}
 		}
 		return a.printDiff(ctx, c, struct {
 			Tree    string       `json:"tree"`

@@ -49,6 +49,9 @@ func (c Client) Find(ctx context.Context, tree string, paths []string, at histor
 	return l, nil
 }
 
+// ErrChooseTree means that FindTree cannot tell which tree is meant. Its Location still has the revisions.
+var ErrChooseTree = errors.New("choose a tree with --tree")
+
 // FindTree is Find for commands that need one tree. It defaults to the only tree of this node.
 func (c Client) FindTree(ctx context.Context, tree string, paths []string, at history.Point) (Location, error) {
 	l, err := c.Find(ctx, tree, paths, at)
@@ -63,7 +66,8 @@ func (c Client) FindTree(ctx context.Context, tree string, paths []string, at hi
 		return c.Find(ctx, s.Trees[0].Name, paths, at)
 	}
 	names := lists.Map(s.Trees, func(t status.TreeStatus) string { return t.Name })
-	return l, fmt.Errorf("choose a tree with --tree: %s", strings.Join(names, ", "))
+	slices.Sort(names)
+	return l, fmt.Errorf("%w: %s", ErrChooseTree, strings.Join(names, ", "))
 }
 
 // View reads a tree as of a revision, or only what exists at and below the paths.

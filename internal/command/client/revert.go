@@ -65,6 +65,8 @@ func (r *Revert) load(ctx context.Context) (err error) {
 		}
 		return nil
 	})
+	slices.Sort(trees)
+
 	switch {
 	case err != nil:
 		return err
