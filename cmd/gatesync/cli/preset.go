@@ -26,7 +26,8 @@ func (a *app) presetCmd() *cobra.Command {
 		Use:   "preset PRESET",
 		Short: "Give a tree another preset on this node only",
 		Long: `The usual way to change a preset is ` + "`gatesync rules set preset=PRESET`" + `, which counts
-on all nodes. A preset brings no check and no reload; ` + "`gatesync up --gateway`" + ` does.
+on the nodes that have no preset of their own. ` + "`gatesync rules inherit preset`" + ` removes
+a node's own. A preset brings no check and no reload; ` + "`gatesync up --gateway`" + ` does.
 
 Switch a tree to the newest ignore rules for a gateway: certbot, envoy, haproxy, nginx,
 plain, tomcat or wso2. Upgrading gatesync does not change the rules of a tree.
