@@ -154,6 +154,6 @@ func checkTrial(s *checkBuilder, f Facts, t Tree, x Trial) {
 		}
 	}
 	if x.Left != "" {
-		s.note(t.Name, "the files of this trial could not be removed now; a later run removes them after an hour: %s", x.Left)
+		s.note(t.Name, "the files of this test could not be removed now; a later run removes them after an hour: %s", x.Left)
 	}
 }

@@ -28,7 +28,7 @@ import (
 func (a *app) tryDaemon(ctx context.Context) (err error) {
 	var res *pb.DoctorResponse
 
-	// The deadline limits only the retries. One trial may take longer, because its check gets all of hooks.timeout.
+	// The deadline limits only the retries. One self-test may take longer, because its check gets all of hooks.timeout.
 	retryUntil := time.Now().Add(serviceStartTimeout)
 	_ = await.Poll(ctx, daemonPollInterval, func() bool { // err has the last failure
 		res, err = a.ask().Doctor(ctx, &pb.DoctorRequest{Trial: true})
@@ -36,7 +36,7 @@ func (a *app) tryDaemon(ctx context.Context) (err error) {
 	})
 
 	if grpcstatus.Code(err) == codes.Unimplemented || len(res.GetJson()) > 0 {
-		fmt.Fprintln(a.Stderr, "warning: the daemon has an older version, so its trees were not tried")
+		fmt.Fprintln(a.Stderr, "warning: the daemon has an older version, so the self-test could not run")
 		return nil
 	}
 	for _, line := range res.GetUntried() {
@@ -55,13 +55,13 @@ func (a *app) logTrial(ctx context.Context, logger *slog.Logger) {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		logger.Warn("the trees were not tried", "err", err)
+		logger.Warn("the self-test could not run", "err", err)
 	case len(res.GetFailed()) > 0:
-		logger.Error("the trial has failed", "why", strings.Join(res.GetFailed(), "; "))
+		logger.Error("the self-test has failed", "why", strings.Join(res.GetFailed(), "; "))
 	case len(res.GetUntried()) > 0:
-		logger.Warn("the trial is incomplete", "why", strings.Join(res.GetUntried(), "; "))
+		logger.Warn("the self-test is incomplete", "why", strings.Join(res.GetUntried(), "; "))
 	default:
-		logger.Info("the trial has passed")
+		logger.Info("the self-test has passed")
 	}
 }
 

@@ -34,9 +34,9 @@ func TestForegroundUpTriesItsGateway(t *testing.T) {
 		"--gateway", "wso2="+s.path("apim"), "--health", "true")
 	cmd.Env = append(os.Environ(), asProgram)
 	t.Cleanup(daemontest.Start(t, cmd, s.path("log")).Kill)
-	s.eventually("the trial ends", func() error { // its result depends on time limits
+	s.eventually("the self-test ends", func() error { // its result depends on time limits
 		log, err := os.ReadFile(s.path("log"))
-		if !strings.Contains(string(log), `msg="the trial `) {
+		if !strings.Contains(string(log), `msg="the self-test `) || strings.Contains(string(log), "self-test could not run") {
 			return errors.Join(err, errors.New(string(log)))
 		}
 		t.Logf("%s", log)
