@@ -100,8 +100,8 @@ func WaitError(res *pb.WaitResponse, timeout time.Duration) error {
 		return lost
 	}
 	return errors.Join(lost, v.err(map[verdict]string{
-		cannotApply:    fmt.Sprintf("revision %d cannot be applied by %s: %s", res.GetRevision(), names, whyLate(res)),
-		timedOut:       fmt.Sprintf("revision %d was not applied within %s by %s: %s", res.GetRevision(), timeout, names, whyLate(res)),
+		cannotApply:    fmt.Sprintf("revision %d cannot be applied by %s", res.GetRevision(), describeLate(names, res)),
+		timedOut:       fmt.Sprintf("revision %d was not applied within %s by %s", res.GetRevision(), timeout, describeLate(names, res)),
 		rolloutFailed:  res.GetRollout(),
 		hookFailed:     "the files are there, but a hook has failed:\n  " + strings.Join(res.GetFailed(), "\n  "),
 		gatewayRefuses: "the files are there, but not all of them run on " + names,
@@ -194,8 +194,7 @@ func waitReason(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) stri
 	case err != nil:
 		return "the cluster: " + err.Error()
 	case len(late(res)) > 0:
-		names := strings.Join(late(res), ", ") + ": "
-		return names + strings.TrimPrefix(whyLate(res), names) // the reason of a single member begins with its name
+		return describeLate(strings.Join(late(res), ", "), res)
 	case res.GetRollout() != "":
 		return "the rollout: `gatesync rollout status` shows how far it is"
 	}
@@ -205,6 +204,12 @@ func waitReason(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) stri
 // late names the members and targets that do not have the revision yet.
 func late(res *pb.WaitResponse) []string {
 	return slices.Concat(res.GetLate(), res.GetLateTargets())
+}
+
+// describeLate returns the names and why they are late. It names a single member once, although its reason begins with its name.
+func describeLate(names string, res *pb.WaitResponse) string {
+	prefix := names + ": "
+	return prefix + strings.TrimPrefix(whyLate(res), prefix)
 }
 
 // whyLate says why members and targets are late, as far as it is known.

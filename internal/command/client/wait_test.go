@@ -61,3 +61,20 @@ func TestWaitAndPublishJudgeAlike(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitErrorNamesASingleMemberOnce(t *testing.T) {
+	for want, names := range map[string][]string{
+		"by gw2: tree web: slow":           {"gw2"},
+		"by gw2, gw3: gw2: tree web: slow": {"gw2", "gw3"},
+	} {
+		for _, early := range []bool{false, true} {
+			res := &pb.WaitResponse{Early: early, Why: []string{"gw2: tree web: slow"}}
+			for _, name := range names {
+				res.Nodes = append(res.Nodes, &pb.NodeOutcome{Name: name, State: pb.NodeOutcome_LATE})
+			}
+			if got := fmt.Sprint(WaitError(res, time.Second)); !strings.HasSuffix(got, want) {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+	}
+}
