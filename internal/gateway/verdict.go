@@ -67,6 +67,7 @@ func (p *Planner) BlamesReceived(now time.Time, t *Tree) (blames, confirmed bool
 // TrialState has the fields of pb.GatewayState with these names.
 type TrialState struct {
 	OnTrial, Inexact, Offers bool
+	CheckTimedOut            bool              // the gate sets it
 	Held                     manifest.Revision // only if the disk has had it
 	Sites                    *Sites            // of the last run of `health` for any tree, or nil
 }

@@ -237,6 +237,8 @@ func (g Gateway) trouble() (why string, grace time.Duration) {
 		return "it got the change and does not answer any more", 0
 	case g.stopped:
 		return "its gateway does not run", verdictTimeout
+	case g.Failed != "" && g.checkHangs:
+		return g.Failed, verdictTimeout
 	case g.Failed != "":
 		return g.Failed, failureGracePeriod
 	case g.Held || g.Waits != "":

@@ -140,7 +140,8 @@ type Refused struct {
 	Since    time.Time `json:"since"`
 	Why      string    `json:"why"`
 
-	upTo manifest.Revision // the newest one that was checked
+	upTo     manifest.Revision // the newest one that was checked
+	timedOut bool
 }
 
 // New returns a Gate. The settings have been validated.
@@ -348,7 +349,7 @@ func (g *Gate) refuse(o Outcome, err error, newest, from manifest.View) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	is := &Refused{Revision: first, Since: time.Now(), Why: o.refusal(), upTo: newest.Revision}
+	is := &Refused{Revision: first, Since: time.Now(), Why: o.refusal(), upTo: newest.Revision, timedOut: o.TimedOut}
 	if g.refused != nil {
 		is.Revision, is.Since = g.refused.Revision, g.refused.Since
 	}

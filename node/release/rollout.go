@@ -67,6 +67,7 @@ func (g *Gate) Health() (h Health) {
 	h.Held = g.hold != nil && (g.hold.Deployment == nil || g.hold.Deployment.Phase == deploy.Open)
 	if g.refused != nil {
 		h.Refused, h.Failed = g.refused.upTo, "its check refuses the files: "+g.refused.Why
+		h.Trial.CheckTimedOut = g.refused.timedOut
 	}
 	return h
 }
