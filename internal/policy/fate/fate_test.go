@@ -65,6 +65,20 @@ func TestWhatIsTriedAgain(t *testing.T) {
 	}
 }
 
+func TestAVerdictNeedsAFailureWithThePossibleCorrection(t *testing.T) {
+	for trial, want := range map[string]manifest.Revision{
+		"a x; a x":                     3,
+		"a x y; a y":                   3,
+		"a x; a y":                     2,
+		"a x ban; a ban; a ban; a ban": 2,
+	} {
+		commits, back := trialOf(trial)
+		if got := Judge(Failure{Node: "a", UpTo: 9, Since: 2}, commits, back).Needs; got != want {
+			t.Errorf("%s: revision %d, want %d", trial, got, want)
+		}
+	}
+}
+
 func TestTheLastTakeBackHasItsSuspectsTriedOneByOne(t *testing.T) {
 	guesses := slices.Repeat([]manifest.Commit{{FailedOn: "a"}}, maxGuesses)
 	for trial, want := range map[string]int{"a x": 0, "a! x y": 0, "a x; a y z": 3, "a v; a w x y z": 2} {

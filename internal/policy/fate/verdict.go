@@ -46,8 +46,10 @@ type Retry struct {
 // Verdict says what follows a take-back.
 type Verdict struct {
 	Retries  []Retry
-	FailedOn string            // see manifest.Commit
-	Blamed   manifest.Revision // the newest revision with a change that is not tried again
+	FailedOn string // see manifest.Commit
+	// Needs is the revision with which the gateway should have failed. That is the newest one of the blamed files,
+	// or a later version of another suspect, which may be its correction.
+	Needs manifest.Revision
 
 	source *manifest.Commit // of the last retry
 }
@@ -75,9 +77,12 @@ func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verd
 		blamed, v.FailedOn = f.sortSuspects(tried), f.Node
 	}
 	for _, g := range tried[:blamed] {
-		v.Blamed = max(v.Blamed, g.last().Revision)
+		v.Needs = max(v.Needs, g.last().Revision)
 	}
 	for _, g := range tried[blamed:] {
+		if mayBeCorrected := g.busy == 0 && len(g.commits) > 1; mayBeCorrected {
+			v.Needs = max(v.Needs, g.last().Revision)
+		}
 		v.retry(g, f.Node, true)
 	}
 	slices.SortStableFunc(queued, func(a, b *group) int { return cmp.Compare(a.last().ID.Node, b.last().ID.Node) }) // one turn for each
