@@ -69,7 +69,7 @@ func (l *Loop) decide(w *work) {
 		return
 	}
 	// An edit must not keep its base pending, because its own commit may queue behind the trial of that base.
-	builtOn := verdict == manifest.Offer && w.news.pending > 0 && len(w.news.chain) > 0 && f.disk.IsLeaf() && l.isSameDisk(w)
+	builtOn := verdict == manifest.Offer && w.news.pending > 0 && len(w.news.chain) > 0 && f.disk.IsLeaf() && l.isSameDisk(w, f.ancestor)
 	if verdict == manifest.Materialize && l.outlivesDeletion(w, &f) {
 		l.offerAgain(w)
 		return
@@ -137,7 +137,7 @@ func (l *Loop) decideConflict(w *work, f *pathFacts) {
 	switch delay := f.conflictDelay(w, l.now, l.cfg.Settle); {
 	case f.note.Guard == GuardRecords && f.ruling == Approve, f.approvedVersion():
 		l.offer(w, f)
-	case l.isSameDisk(w) && w.onlySetAside():
+	case l.isSameDisk(w, f.ancestor) && w.onlySetAside():
 		l.recordOwnCommit(w, f.committed)
 	case l.isEarlierRevision(w, f.sides):
 		l.follow(w, f.sides, "")
@@ -192,11 +192,14 @@ func (l *Loop) awaitsRestore(w *work, a Ancestor) bool {
 // its records. But a file that was deleted in this run was there before.
 func (l *Loop) ownCommitReverted(w *work, s sides) bool {
 	deleted := w.seenPresent && w.obs.Result == Gone
-	return l.isSameDisk(w) && w.own(s.ancestor, s.committed) && (w.news.chain[0].sent || deleted)
+	return !l.root.replaced && l.isSameDisk(w, s.ancestor) && w.own(s.ancestor, s.committed) && (w.news.chain[0].sent || deleted)
 }
 
-func (l *Loop) isSameDisk(w *work) bool {
-	return !l.location.sharedAt(w.path) && !l.root.joiner() && !l.root.replaced && l.rulings[w.path] != Restore
+// isSameDisk reports whether a difference from the ancestor is an edit on the disk that this node's commits come from.
+// After the root was replaced, that is so for the paths on which the new root has agreed with the log.
+func (l *Loop) isSameDisk(w *work, a Ancestor) bool {
+	mayBeFound := l.root.joiner() || l.root.replaced && a.Entry.Absent()
+	return !mayBeFound && !l.location.sharedAt(w.path) && l.rulings[w.path] != Restore
 }
 
 // recordOwnCommit makes this node's own commit the ancestor, as its answer would have
