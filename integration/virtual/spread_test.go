@@ -50,8 +50,9 @@ func disabling() []fact { return []fact{noPower, frozen, noDaemon, noGateway, no
 
 // replaced counts the gateways that run a change, and that another one has replaced in its trial after a fault of their own.
 func (o *oracle) replaced(w *write, serving []*vcluster.Node) int {
+	const firstProbeTime = time.Second // a daemon that has just started has never seen its gateway work
 	interrupted := lists.Count(serving, func(n *vcluster.Node) bool {
-		return o.of(n).had(w.loadedAt, disabling()...) || o.failsByHeldFile(n, w)
+		return o.of(n).had(w.loadedAt.Add(-firstProbeTime), disabling()...) || o.failsByHeldFile(n, w)
 	})
 	newTrials := len(o.c.Timeline.Times(w.at, saidMoved)) + len(o.c.Timeline.Times(w.at, saidOffered))
 	return min(interrupted, newTrials)

@@ -26,6 +26,9 @@ func (o *oracle) traceLosses() error {
 	})
 	unlock() // commands take virtual time, which stands still while a goroutine waits for this lock
 
+	if len(lost) > 0 {
+		lost[0].node.Run("log", "--paths", "-n", "60") // for the timeline
+	}
 	for _, w := range lost {
 		found, err := traceOf(w)
 		if err != nil {
