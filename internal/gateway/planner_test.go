@@ -120,7 +120,7 @@ func TestMainTreeIsSuspectUntilItHasRecovered(t *testing.T) {
 	}{
 		"fails on trial":         {trial, failing, by("me", 2), true},
 		"changes later":          {trial, failing, by("me", 3), false},
-		"changes all the time":   {trial, failing, by("me", 2, 3, 4, 5), false},
+		"changes all the time":   {trial, failing, by("me", 2, 3, 4), false},
 		"not tried yet":          {trial, Record{Placed: Files{Generation: 1}}, nil, true},
 		"healthy on trial":       {trial, Record{}, nil, false},
 		"paused":                 {triedBy("me", 2, manifest.RolloutPaused), failing, nil, false},

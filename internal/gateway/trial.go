@@ -162,10 +162,11 @@ func (p *Planner) suspectsFirst(main *Tree) bool {
 
 	recent, _ := p.busyFiles(main)
 	busy := fate.BusyAnywhere(recent, main.namedBusy())
+	isOrdinary := func(ch manifest.Committed) bool { return busy.Rank(ch.Path) == 0 && !ch.New.IsDir() }
 	return slices.ContainsFunc(recent, func(c manifest.Commit) bool {
 		mayHaveStartedWith := p.isOwnEdit(c) && !main.Tracker.seenHealthy
 		mayBeCause := c.Revision <= failure.Revision || c.Retry.Of != 0 || mayHaveStartedWith
-		return c.Revision > main.Log.Rollout.Base && mayBeCause && !busy.HasAll(c)
+		return c.Revision > main.Log.Rollout.Base && mayBeCause && slices.ContainsFunc(c.Changes, isOrdinary)
 	})
 }
 

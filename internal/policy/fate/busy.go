@@ -50,14 +50,17 @@ func isLately(c manifest.Commit, recent []manifest.Commit) bool {
 }
 
 // Has reports whether a file is busy.
-func (b Busy) Has(p manifest.Path) bool { return b.degree(p) > 0 }
+func (b Busy) Has(p manifest.Path) bool { return b.saves[p] > maxSaves || b.isNamed(p) }
 
-// degree is 0 unless a file is busy, and grows with its saves. So it tells a program from a person who saves often.
-func (b Busy) degree(p manifest.Path) int {
-	if b.named != nil && b.named.Match(p, false) {
+func (b Busy) isNamed(p manifest.Path) bool { return b.named != nil && b.named.Match(p, false) }
+
+// Rank says how late a file is suspected. It is 0 for an ordinary file, and grows with the saves. It counts a file that
+// is one save short of being busy, because a failed trial keeps the next save from the log.
+func (b Busy) Rank(p manifest.Path) int {
+	if b.isNamed(p) {
 		return math.MaxInt
 	}
-	return b.saves[p] / (maxSaves + 1)
+	return b.saves[p] / maxSaves
 }
 
 // HasAll reports whether a commit changes only busy files.

@@ -38,19 +38,19 @@ func trialOf(text string) (commits []manifest.Commit, back []manifest.Change) {
 
 func TestWhatIsTriedAgain(t *testing.T) {
 	for trial, want := range map[string]string{
-		"a x":                          "",
-		"a x; a y":                     "a:y",
-		"a x y":                        "a:y",
-		"a! x y":                       "",
-		"a w x y z":                    "",
-		"a x; a ban; a x":              "a:ban",
-		"a ban; a ban x; a ban; a ban": "a:ban",
-		"a x.crt y; a x.key":           "a:x.crt a:x.key",
-		"a x; a -old":                  "",
-		"a x; b -old":                  "b:old",
-		"a x; b y; c! z; a w; b v":     "a:w b:y b:v c:z",
-		"a x; b! x y":                  "b:x b:y",
-		"a! w x; b! x":                 "",
+		"a x":                      "",
+		"a x; a y":                 "a:y",
+		"a x y":                    "a:y",
+		"a! x y":                   "",
+		"a w x y z":                "",
+		"a x; a ban; a x":          "a:ban",
+		"a ban; a ban x; a ban":    "a:ban",
+		"a x.crt y; a x.key":       "a:x.crt a:x.key",
+		"a x; a -old":              "",
+		"a x; b -old":              "b:old",
+		"a x; b y; c! z; a w; b v": "a:w b:y b:v c:z",
+		"a x; b! x y":              "b:x b:y",
+		"a! w x; b! x":             "",
 	} {
 		commits, back := trialOf(trial)
 		var got []string

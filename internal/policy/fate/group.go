@@ -15,7 +15,7 @@ type group struct {
 	changes []uint32           // see Retry.Changes
 	commits []*manifest.Commit // oldest first
 	oldest  manifest.Revision  // of the present versions of its files; 0 if one is removed
-	busy    int                // the highest Busy.degree of its files
+	busy    int                // the highest Busy.Rank of its files
 	written int64              // when its files were last written, or 0 if a copy has kept an old time
 	rested  manifest.Revision  // the last change of its files before the trial
 }
@@ -41,7 +41,7 @@ func groupsOf(back []manifest.Change, commits []manifest.Commit, busy Busy) (all
 		if root := tied.root(ch.Path); root != "" {
 			g := cmp.Or(byRoot[root], &group{oldest: ch.Expect})
 			g.oldest = min(g.oldest, ch.Expect)
-			g.busy = max(g.busy, busy.degree(ch.Path))
+			g.busy = max(g.busy, busy.Rank(ch.Path))
 			g.changes, byRoot[root] = append(g.changes, uint32(i)), g
 		}
 	}

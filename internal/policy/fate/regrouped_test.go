@@ -12,7 +12,7 @@ func TestOnlyWritesMakeARegroupedFileBusy(t *testing.T) {
 		c.ID.Node, c.Changes[0].Path, c.Changes[0].New.Kind = "a", p, manifest.File
 		return c
 	}
-	for saves, blamed := range map[manifest.Revision]manifest.Revision{1: 6, maxSaves: 6, maxSaves + 1: 7} {
+	for saves, blamed := range map[manifest.Revision]manifest.Revision{1: 6, 2: 6, maxSaves: 7} {
 		f := Failure{Node: "a", UpTo: 7, Since: 1}
 		for rev := range saves {
 			f.Before = append(f.Before, write(rev+1, "first"))
