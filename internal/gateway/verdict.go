@@ -21,10 +21,11 @@ func (r Record) Abstains() bool { return r.Health != nil && r.Health.Unasked }
 func (t *Tracker) weigh(result Run) Run {
 	r, f := t.record, t.record.Failure
 	byChange := t.onTrial && f.Revision >= t.trialFrom || f.ByChange && !r.FailingSince.IsZero()
+	cannotAsk := result.Unasked && (result.Sites == nil || !result.Sites.Partial)
 	switch {
 	case r.Overruled && !result.OK && result.Process != Stopped:
 		result.OK, result.Unasked, result.Why = true, true, "overruled by `gatesync approve`: "+result.Why
-	case !r.Overruled && result.Unasked && f.Lasts() && f.Process != Stopped && byChange:
+	case !r.Overruled && cannotAsk && f.Lasts() && f.Process != Stopped && byChange:
 		result.OK, result.Unasked, result.Process = false, false, f.Process
 		result.Why = "it has failed with the change, and cannot be asked any more"
 	}

@@ -28,6 +28,9 @@ func TestVerdictOfAGatewayThatCannotBeAsked(t *testing.T) {
 	if run(Run{Process: Running}, unasked); k.Record().WhyFailed() == "" {
 		t.Error("the failure of the trial is forgotten")
 	}
+	if !k.weigh(Run{OK: true, Unasked: true, Sites: &Sites{Partial: true}}).OK {
+		t.Error("a correction fails because another site was down before")
+	}
 	k.trialFrom = 0
 	k.Observe(now, loop.Placement{Known: true, Revision: 3, Checksum: 3})
 	if run(Run{OK: true}, unasked); k.Record().Failure.Lasts() {

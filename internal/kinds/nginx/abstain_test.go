@@ -24,7 +24,7 @@ func TestAnotherGatewayTriesWhatCanAffectASiteThatFailsOnlyHere(t *testing.T) {
 			f.servers = down
 			f.probe(t, nil)
 
-			if v := f.load(t, c.files, down, webprobe.Moment{}); v.Err != nil || v.Abstains != c.abstains {
+			if v := f.load(t, c.files, down, webprobe.Moment{}); v.Err != nil || v.Abstains != c.abstains || v.Partial != c.abstains {
 				t.Errorf("%s: %+v", name, v)
 			}
 		})

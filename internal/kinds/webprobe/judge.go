@@ -101,6 +101,8 @@ type Verdict struct {
 	ByEdits bool
 	// Abstains is true if this gateway cannot judge a change, and another one may.
 	Abstains bool
+	// Partial is true if it abstains only for some sites that failed before. It has judged the others.
+	Partial bool
 	// Acquits is true if the sites for which changes were taken back still fail without them.
 	Acquits bool
 	// Untested names the sites that the last change can have broken unnoticed, and Down those that fail whatever the files are.
@@ -134,7 +136,7 @@ func (n names) all() []string {
 // verdict sums up the standings.
 func (m *sites) verdict(at Moment) (v Verdict) {
 	var down names
-	worksOnlyElsewhere, mayServe := false, false
+	var worksOnlyElsewhere, mayServe, missesSite bool
 	for _, s := range m.all {
 		switch {
 		case at.Purged && s.welcome:
@@ -148,7 +150,7 @@ func (m *sites) verdict(at Moment) (v Verdict) {
 
 		if s.standing == outageHere && !at.Approved {
 			worksOnlyElsewhere = true
-			v.Abstains = v.Abstains || s.affected && !at.Released
+			missesSite = missesSite || s.affected && !at.Released
 		}
 		mayServe = mayServe || s.URL != "" && !s.hasOutage() && !s.silent
 	}
@@ -156,7 +158,9 @@ func (m *sites) verdict(at Moment) (v Verdict) {
 		v.Err = ErrReinstalled
 	}
 
-	v.Abstains = v.Abstains || worksOnlyElsewhere && !mayServe || m.hasServerElsewhere()
+	cannotAsk := worksOnlyElsewhere && !mayServe || m.hasServerElsewhere()
+	v.Abstains = cannotAsk || missesSite
+	v.Partial = missesSite && !cannotAsk
 	v.ByEdits = v.ByEdits && !at.Purged && !errors.Is(v.Err, ErrReinstalled)
 	v.Down = down.all()
 	return v
