@@ -66,6 +66,7 @@ func TestWhichGatewayDecidesARollout(t *testing.T) {
 		{steps, "drained", "well", 0, machine.RolloutRelease},
 		{steps, "healthy", "drained", 0, machine.RolloutFinish},
 		{steps, "stopped", "stopped", 0, 0},
+		{steps, "hangs", "well", verdictTimeout, machine.RolloutReturn},
 		{steps, "stopped", "stopped", verdictTimeout, machine.RolloutReturn},
 	} {
 		r := manifest.Rollout{Base: 1, Newest: 2, Nodes: []manifest.ReleasedNode{{Node: "a", UpTo: 2}}}

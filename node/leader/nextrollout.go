@@ -43,7 +43,7 @@ type Gateway struct {
 	hooked       bool // it has run apply or health
 	failedBefore bool // it has been failing since before the rollout
 	stopped      bool // its process does not run
-	checkHangs   bool // its check has timed out
+	checkHangs   bool // its check has timed out, and nothing else has failed with the change
 	abstains     bool // its health gives no verdict
 	awaitsWriter bool // its reload waits for an unfinished local edit
 	recalls      bool // it fails with a change that it has received, which is to be taken back
@@ -60,11 +60,21 @@ type RolloutStep struct {
 	Proven bool // the gateways were healthy with the newest revision for long enough
 
 	upTo manifest.Revision // the revision that is released; 0 is the newest
-	// failed is set if a gateway that went first has failed. The take-back waits if it would blame a revision after tried, unless that is 0.
+	// failed is set if a gateway that went first has failed. tried is the revision of that failure, or 0 if nothing may wait.
 	failed  *fate.Failure
 	tried   manifest.Revision
 	verdict fate.Verdict
 	recalls bool // the trial has ended before
+}
+
+// awaitsNewerFailure reports whether a take-back waits, because the gateway has yet to try a version on which the verdict depends.
+// A recall has no time limit, so it waits only for the blamed files.
+func (s RolloutStep) awaitsNewerFailure() bool {
+	needed := s.verdict.Blamed
+	if !s.recalls {
+		needed = max(needed, s.verdict.Corrected)
+	}
+	return s.tried != 0 && needed > s.tried
 }
 
 // NextRollout returns the next step of a rollout. gateways are the members that take part in it,
@@ -85,6 +95,8 @@ func NextRollout(r manifest.Rollout, gateways []Gateway, well time.Duration) Rol
 	for _, g := range gateways {
 		reached, tried := r.Reached(g.ID), r.UpTo(g.ID) > r.Base
 		switch {
+		case g.Failed != "" && reached && g.checkHangs:
+			return setAside(r, g.Name+": "+g.Failed, fate.Failure{})
 		case g.Failed != "" && (reached || tried && g.Held || g.uncorrected): // on other nodes the newest revision may be the repair
 			return failure(r, g.Name+": "+g.Failed)
 		case g.Lost && tried:

@@ -201,7 +201,7 @@ func (c *RolloutControl) takeBack(ctx context.Context, v manifest.View, step Rol
 	}
 	if step.Action != machine.RolloutRevert {
 		c.logStep(v, step, c.steer(ctx, v.Tree, v.Rollout.Epoch, step, nil))
-	} else if step.tried == 0 || step.verdict.Needs <= step.tried {
+	} else if !step.awaitsNewerFailure() {
 		c.logStep(v, step, c.revert(ctx, v, step, back))
 	}
 }

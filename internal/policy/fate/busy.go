@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -22,10 +23,10 @@ type Busy struct {
 
 // BusyOn returns the files that are busy on one node. recent is a result of Recent, and named may be nil.
 func BusyOn(node string, recent []manifest.Commit, named *manifest.Ignore) Busy {
-	return countSaves(recent, named, func(c manifest.Commit) bool { return c.ID.Node == node })
+	return countSaves(recent, named, func(c manifest.Commit) bool { return c.ID.Node == node && c.Origin.Kind != manifest.FromAPI })
 }
 
-// BusyAnywhere counts the saves of all nodes, because a gateway may also try the changes of others.
+// BusyAnywhere counts the saves of all nodes and commands, because a gateway may also try the changes of others.
 func BusyAnywhere(recent []manifest.Commit, named *manifest.Ignore) Busy {
 	return countSaves(recent, named, func(manifest.Commit) bool { return true })
 }
@@ -33,7 +34,7 @@ func BusyAnywhere(recent []manifest.Commit, named *manifest.Ignore) Busy {
 func countSaves(recent []manifest.Commit, named *manifest.Ignore, counts func(manifest.Commit) bool) Busy {
 	b := Busy{named: named, saves: map[manifest.Path]int{}}
 	for _, c := range recent {
-		isSave := c.Origin.Kind != manifest.FromAPI // unlike a command, a take-back or a retry
+		isSave := c.TakesBack == 0 && Repeats(c) == 0
 		if !isSave || !counts(c) || !isLately(c, recent) {
 			continue
 		}
@@ -54,13 +55,16 @@ func (b Busy) Has(p manifest.Path) bool { return b.saves[p] > maxSaves || b.isNa
 
 func (b Busy) isNamed(p manifest.Path) bool { return b.named != nil && b.named.Match(p, false) }
 
-// Rank says how late a file is suspected. It is 0 for an ordinary file, and grows with the saves. It counts a file that
+// Rank says how late a group of files is suspected. It is 0 for ordinary files, and grows with the saves. It counts a file that
 // is one save short of being busy, because a failed trial keeps the next save from the log.
-func (b Busy) Rank(p manifest.Path) int {
-	if b.isNamed(p) {
+func (b Busy) Rank(paths ...manifest.Path) (rank int) {
+	if lists.Count(paths, b.isNamed) == len(paths) {
 		return math.MaxInt
 	}
-	return b.saves[p] / maxSaves
+	for _, p := range paths {
+		rank = max(rank, b.saves[p]/maxSaves)
+	}
+	return rank
 }
 
 // HasAll reports whether a commit changes only busy files.

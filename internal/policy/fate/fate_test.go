@@ -65,15 +65,15 @@ func TestWhatIsTriedAgain(t *testing.T) {
 	}
 }
 
-func TestAVerdictNeedsAFailureWithThePossibleCorrection(t *testing.T) {
+func TestAVerdictNamesAPossibleCorrection(t *testing.T) {
 	for trial, want := range map[string]manifest.Revision{
-		"a x; a x":                     3,
 		"a x y; a y":                   3,
-		"a x; a y":                     2,
-		"a x ban; a ban; a ban; a ban": 2,
+		"a x y; a y; a y":              4,
+		"a x; a y":                     0,
+		"a x ban; a ban; a ban; a ban": 0,
 	} {
 		commits, back := trialOf(trial)
-		if got := Judge(Failure{Node: "a", UpTo: 9, Since: 2}, commits, back).Needs; got != want {
+		if got := Judge(Failure{Node: "a", UpTo: 9, Since: 2}, commits, back).Corrected; got != want {
 			t.Errorf("%s: revision %d, want %d", trial, got, want)
 		}
 	}

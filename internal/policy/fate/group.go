@@ -15,7 +15,8 @@ type group struct {
 	changes []uint32           // see Retry.Changes
 	commits []*manifest.Commit // oldest first
 	oldest  manifest.Revision  // of the present versions of its files; 0 if one is removed
-	busy    int                // the highest Busy.Rank of its files
+	paths   []manifest.Path    // of the changes
+	rank    int                // see Busy.Rank
 	written int64              // when its files were last written, or 0 if a copy has kept an old time
 	rested  manifest.Revision  // the last change of its files before the trial
 }
@@ -28,7 +29,7 @@ func (g *group) isWhole() bool {
 
 // groupsOf divides the changes that undo some commits. The oldest group comes first.
 // A new directory with files is in no group, because it returns with any of them.
-func groupsOf(back []manifest.Change, commits []manifest.Commit, busy Busy) (all []*group) {
+func groupsOf(back []manifest.Change, commits []manifest.Commit) (all []*group) {
 	tied, parents, byRoot := ties{}, map[manifest.Path]bool{}, map[manifest.Path]*group{}
 	for _, ch := range slices.Backward(back) {
 		parents[ch.Path.Dir()] = true
@@ -41,7 +42,7 @@ func groupsOf(back []manifest.Change, commits []manifest.Commit, busy Busy) (all
 		if root := tied.root(ch.Path); root != "" {
 			g := cmp.Or(byRoot[root], &group{oldest: ch.Expect})
 			g.oldest = min(g.oldest, ch.Expect)
-			g.busy = max(g.busy, busy.Rank(ch.Path))
+			g.paths = append(g.paths, ch.Path)
 			g.changes, byRoot[root] = append(g.changes, uint32(i)), g
 		}
 	}

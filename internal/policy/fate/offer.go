@@ -27,7 +27,7 @@ func Offers(back manifest.Commit, commits []manifest.Commit, now *manifest.Manif
 
 	var offers []manifest.Changeset
 	var edits []uint32
-	for _, g := range groupsOf(way, tried, Busy{}) {
+	for _, g := range groupsOf(way, tried) {
 		foreign := author != "" && g.last().ID.Node != author
 		offeredBefore := isOffer(*g.last(), why)
 		outdated := slices.ContainsFunc(g.changes, func(i uint32) bool { return changedSince[undone[i].Path] })

@@ -19,11 +19,10 @@ func TestOnlyWritesMakeARegroupedFileBusy(t *testing.T) {
 		}
 		regroup, retry := write(5, "first"), write(6, "first")
 		regroup.TakesBack, retry.Retry = 1, manifest.Retry{Of: 5, Kept: true}
-		regroup.Origin.Kind, retry.Origin.Kind = manifest.FromAPI, manifest.FromAPI
 		f.Before = append(f.Before, regroup)
 		back := []manifest.Change{{Path: "first", Expect: 6}, {Path: "later", Expect: 7}}
-		if v := Judge(f, []manifest.Commit{retry, write(7, "later")}, back); v.Needs != blamed {
-			t.Errorf("after %d saves, revision %d is blamed; want %d", saves, v.Needs, blamed)
+		if v := Judge(f, []manifest.Commit{retry, write(7, "later")}, back); v.Blamed != blamed {
+			t.Errorf("after %d saves, revision %d is blamed; want %d", saves, v.Blamed, blamed)
 		}
 	}
 }

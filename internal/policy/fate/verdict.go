@@ -45,11 +45,10 @@ type Retry struct {
 
 // Verdict says what follows a take-back.
 type Verdict struct {
-	Retries  []Retry
-	FailedOn string // see manifest.Commit
-	// Needs is the revision with which the gateway should have failed. That is the newest one of the blamed files,
-	// or a later version of another suspect, which may be its correction.
-	Needs manifest.Revision
+	Retries   []Retry
+	FailedOn  string            // see manifest.Commit
+	Blamed    manifest.Revision // the newest revision with a change that is not tried again
+	Corrected manifest.Revision // the newest one with a further version of another suspect, which may be its correction
 
 	source *manifest.Commit // of the last retry
 }
@@ -59,7 +58,8 @@ type Verdict struct {
 func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verdict) {
 	var tried, queued, published []*group
 	busy := BusyAnywhere(slices.Concat(f.Before, commits), f.Named)
-	for _, g := range groupsOf(back, commits, busy) {
+	for _, g := range groupsOf(back, commits) {
+		g.rank = busy.Rank(g.paths...)
 		switch c := g.last(); {
 		case max(g.oldest, g.commits[0].Revision) <= f.UpTo || c.ID.Node == f.Node && InPlace(*c):
 			tried = append(tried, g)
@@ -77,11 +77,11 @@ func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verd
 		blamed, v.FailedOn = f.sortSuspects(tried), f.Node
 	}
 	for _, g := range tried[:blamed] {
-		v.Needs = max(v.Needs, g.last().Revision)
+		v.Blamed = max(v.Blamed, g.last().Revision)
 	}
 	for _, g := range tried[blamed:] {
-		if mayBeCorrected := g.busy == 0 && len(g.commits) > 1; mayBeCorrected {
-			v.Needs = max(v.Needs, g.last().Revision)
+		if len(g.commits) > 1 && !slices.ContainsFunc(g.paths, busy.Has) {
+			v.Corrected = max(v.Corrected, g.last().Revision)
 		}
 		v.retry(g, f.Node, true)
 	}
@@ -130,7 +130,7 @@ func (v *Verdict) retry(g *group, node string, kept bool) {
 // because its writer would go on from the old content. Of the others, those that came after the first failure are less likely.
 func (f Failure) sortSuspects(tried []*group) int {
 	innocence := func(a, b *group) int {
-		return cmp.Or(cmp.Compare(a.busy, b.busy),
+		return cmp.Or(cmp.Compare(a.rank, b.rank),
 			cmp.Compare(max(a.commits[0].Revision, f.Since), max(b.commits[0].Revision, f.Since)),
 			cmp.Compare(len(a.commits), len(b.commits)))
 	}
