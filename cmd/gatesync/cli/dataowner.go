@@ -6,17 +6,14 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/node/datadir"
 )
 
-// fileVersion identifies a file. The inode alone does not, because a new file may get that of a deleted one.
-type fileVersion struct {
-	inode    uint64
-	modified int64
-}
-
-// keepDataOwner calls fn, and gives the node's user what root has written to the data directory meanwhile, also after a failure.
+// keepDataOwner calls fn, and gives the node's user what root has created in the data directory meanwhile, also after a failure.
 // Unlike with becomeNodeUser, fn keeps root's access to trees, certificates and destinations.
 // Older files of root keep their owner, because an operator may have protected them from the daemon.
 func (a *app) keepDataOwner(fn func() error) error {
@@ -30,19 +27,14 @@ func (a *app) keepDataOwner(fn func() error) error {
 		return fn()
 	}
 
-	older := map[fileVersion]bool{}
-	err = eachFileOfRoot(a.dataDir, func(_ *os.File, version fileVersion) error {
-		older[version] = true
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("read the owners in %s: %w", a.dataDir, err)
+	var begun unix.Timespec // by the clock that dates files
+	if err := unix.ClockGettime(unix.CLOCK_REALTIME_COARSE, &begun); err != nil {
+		return err
 	}
-
 	failure := fn()
 
-	err = eachFileOfRoot(a.dataDir, func(f *os.File, version fileVersion) error {
-		if older[version] {
+	err = eachFileOfRoot(a.dataDir, func(f *os.File, info fs.FileInfo) error {
+		if createdAt(f, info).Before(time.Unix(begun.Unix())) {
 			return nil
 		}
 		return f.Chown(int(owner.Uid), int(owner.Gid))
@@ -55,7 +47,7 @@ func (a *app) keepDataOwner(fn func() error) error {
 
 // eachFileOfRoot calls visit for the files and directories below dir that belong to root.
 // It leaves out symbolic and hard links, because the owner of dir can point them at other files.
-func eachFileOfRoot(dir string, visit func(*os.File, fileVersion) error) error {
+func eachFileOfRoot(dir string, visit func(*os.File, fs.FileInfo) error) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
@@ -73,12 +65,12 @@ func eachFileOfRoot(dir string, visit func(*os.File, fileVersion) error) error {
 	})
 }
 
-func visitIfOfRoot(root *os.Root, path string, entry fs.DirEntry, visit func(*os.File, fileVersion) error) error {
+func visitIfOfRoot(root *os.Root, path string, entry fs.DirEntry, visit func(*os.File, fs.FileInfo) error) error {
 	listed, err := entry.Info()
 	if err != nil {
 		return err
 	}
-	if _, ofRoot := versionIfOfRoot(listed); !ofRoot {
+	if !isOfRoot(listed) {
 		return nil
 	}
 
@@ -92,17 +84,26 @@ func visitIfOfRoot(root *os.Root, path string, entry fs.DirEntry, visit func(*os
 	if err != nil {
 		return err
 	}
-	if version, ofRoot := versionIfOfRoot(opened); ofRoot {
-		return visit(f, version)
+	if isOfRoot(opened) {
+		return visit(f, opened)
 	}
 	return nil
 }
 
-func versionIfOfRoot(info fs.FileInfo) (version fileVersion, ofRoot bool) {
+func isOfRoot(info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok || stat.Uid != 0 {
-		return fileVersion{}, false
+		return false
 	}
-	plainFile := info.Mode().IsRegular() && stat.Nlink == 1
-	return fileVersion{stat.Ino, info.ModTime().UnixNano()}, plainFile || info.IsDir()
+	return info.IsDir() || info.Mode().IsRegular() && stat.Nlink == 1
+}
+
+// createdAt returns when a file was created. If its file system does not record that, it returns the last change.
+func createdAt(f *os.File, info fs.FileInfo) time.Time {
+	var stat unix.Statx_t
+	err := unix.Statx(int(f.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_BTIME, &stat)
+	if err != nil || stat.Mask&unix.STATX_BTIME == 0 {
+		return info.ModTime()
+	}
+	return time.Unix(stat.Btime.Sec, int64(stat.Btime.Nsec))
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 )
 
 func TestRootLeavesItsNewFilesToTheNodesUser(t *testing.T) {
@@ -26,7 +27,12 @@ func TestRootLeavesItsNewFilesToTheNodesUser(t *testing.T) {
 	}
 	must(os.Chown(in("node.json"), user, user))
 
+	older := filepath.Join(t.TempDir(), "older")
+	must(os.WriteFile(older, nil, 0o600))
+	time.Sleep(20 * time.Millisecond) // the clock that dates files moves in ticks
+
 	err := a.keepDataOwner(func() error {
+		must(os.Rename(older, in("moved")))
 		must(os.Mkdir(in("raft"), 0o700))
 		must(os.WriteFile(in("raft/log"), nil, 0o600))
 		for name, link := range map[string]func(string, string) error{"hard": os.Link, "symbolic": os.Symlink} {
@@ -40,7 +46,7 @@ func TestRootLeavesItsNewFilesToTheNodesUser(t *testing.T) {
 		t.Errorf("the command's error has become %v", err)
 	}
 
-	for name, want := range map[string]uint32{"raft": user, "raft/log": user, "gatesync.yaml": 0, "hard": 0, "symbolic": 0} {
+	for name, want := range map[string]uint32{"raft": user, "raft/log": user, "gatesync.yaml": 0, "moved": 0, "hard": 0, "symbolic": 0} {
 		var got syscall.Stat_t
 		must(syscall.Stat(in(name), &got))
 		if got.Uid != want {

@@ -41,7 +41,7 @@ would keep running as the old cluster until they reach it.`,
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the state of this node and what may be lost")
-	run := func() (err error) {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		cfg, err := a.load(nil)
 		if err != nil {
 			return err
@@ -78,7 +78,6 @@ do not start lost nodes where they reach each other but not this one.
 `, r.facts.Name, done.Incarnation, done.Cluster, done.Revision, done.OldLog, r.next)
 		return a.printFacts(done)
 	}
-	cmd.RunE = func(*cobra.Command, []string) error { return a.keepDataOwner(run) }
 	return a.jsonFlag(cmd)
 }
 

@@ -34,10 +34,13 @@ type recovery struct {
 
 // openRecovery collects the facts from the data directory, or from the daemon that uses it.
 func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, error) {
-	stopped, openErr := offline.OpenRecovery(ctx, cfg)
+	var stopped *offline.Recovery
+	openErr := a.keepDataOwner(func() (err error) {
+		stopped, err = offline.OpenRecovery(ctx, cfg)
+		return err
+	})
 	if openErr == nil {
-		next := "next:\n  " + config.StartCommand(a.dataDir) + "     # start the daemon"
-		return recovery{facts: stopped.Facts, do: stopped.Do, close: stopped.Close, next: next}, nil
+		return a.stoppedRecovery(stopped), nil
 	}
 	if running := (*datadir.RunningError)(nil); !errors.As(openErr, &running) || local.Absent(ctx, cfg.DataDir) {
 		return recovery{}, openErr
@@ -56,6 +59,20 @@ func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, er
 	r.do = func() (offline.Recovered, error) { return a.recoverInDaemon(ctx, r.facts, res) }
 	err = json.Unmarshal(res.GetFacts(), &r.facts)
 	return r, err
+}
+
+// stoppedRecovery returns the recovery of a node whose daemon does not run.
+func (a *app) stoppedRecovery(stopped *offline.Recovery) recovery {
+	r := recovery{facts: stopped.Facts, next: "next:\n  " + config.StartCommand(a.dataDir) + "     # start the daemon"}
+	r.close = func() error { return a.keepDataOwner(stopped.Close) }
+	r.do = func() (done offline.Recovered, err error) {
+		err = a.keepDataOwner(func() (err error) {
+			done, err = stopped.Do()
+			return err
+		})
+		return done, err
+	}
+	return r
 }
 
 // recoverInDaemon has the daemon recover its node, and waits until it has opened that again.
