@@ -155,11 +155,10 @@ func (o *oracle) lostToOwnCommit(edit *write) bool {
 
 // wasSetAsideTwice reports whether a fault has also interrupted the second trial of a change.
 func (o *oracle) wasSetAsideTwice(w *write) bool {
-	offeredAt := w.trace.offeredAt
-	if offeredAt.IsZero() || !w.trace.endsSetAside {
+	if w.trace.offeredAt.IsZero() || w.trace.setAsideAt.IsZero() {
 		return false
 	}
-	return len(o.troubled(offeredAt.Add(-reconnectTime), disabling()...)) > 0
+	return slices.ContainsFunc(o.c.Gateways(), func(n *vcluster.Node) bool { return o.of(n).hadAt(w.trace.setAsideAt, disabling()...) })
 }
 
 // badFile returns the name of a file with a typo or a harm, or "".

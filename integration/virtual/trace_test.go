@@ -12,9 +12,9 @@ import (
 
 // trace is what a user can find out about a lost write.
 type trace struct {
-	hasCopy      bool      // its node lists a saved copy of its file
-	offeredAt    time.Time // when its file was offered again after it had been set aside, or zero
-	endsSetAside bool      // the last revision of its file sets it aside
+	hasCopy    bool      // its node has saved a copy of its file since
+	offeredAt  time.Time // when its file was offered again after it had been set aside, or zero
+	setAsideAt time.Time // of the last revision of its file, if that sets it aside
 }
 
 // traceLosses finds the trace of each innocent write that a cluster with trials has lost.
@@ -41,7 +41,9 @@ func (o *oracle) traceLosses() error {
 
 func traceOf(w *write) (found trace, err error) {
 	tree, path, _ := strings.Cut(w.file, "/")
-	found.hasCopy = strings.Contains(w.node.Ask("conflicts").Output, path)
+	if found.hasCopy, err = hasCopy(w); err != nil {
+		return trace{}, err
+	}
 
 	var newestFirst []struct {
 		Time    time.Time `json:"time"`
@@ -52,11 +54,28 @@ func traceOf(w *write) (found trace, err error) {
 		return trace{}, fmt.Errorf("read the log of %s: %w: %s", w.file, err, log)
 	}
 
-	found.endsSetAside = len(newestFirst) > 0 && fate.IsSetAside(newestFirst[0].Message)
+	if len(newestFirst) > 0 && fate.IsSetAside(newestFirst[0].Message) {
+		found.setAsideAt = newestFirst[0].Time
+	}
 	for _, revision := range newestFirst {
 		if strings.HasSuffix(revision.Message, string(fate.WasSetAside)) && revision.Time.After(w.at) {
 			found.offeredAt = revision.Time
 		}
 	}
 	return found, nil
+}
+
+func hasCopy(w *write) (bool, error) {
+	type savedCopy struct {
+		Tree string    `json:"tree"`
+		Path string    `json:"path"`
+		Time time.Time `json:"time"`
+	}
+
+	var copies []savedCopy
+	list := w.node.Ask("conflicts", "--json").Output
+	if err := json.Unmarshal([]byte(list), &copies); err != nil {
+		return false, fmt.Errorf("read the copies of %s: %w: %s", w.node.Name, err, list)
+	}
+	return slices.ContainsFunc(copies, func(c savedCopy) bool { return c.Tree+"/"+c.Path == w.file && !c.Time.Before(w.at) }), nil
 }
