@@ -108,11 +108,15 @@ func (p process) children() []process {
 
 // handles reports whether the process has a handler for a signal, and does not block it.
 func (p process) handles(signal syscall.Signal) bool {
-	has := func(key string) bool {
-		mask, _ := strconv.ParseUint(strings.Join(p.status(key), ""), 16, 64)
-		return mask&(1<<(signal-1)) != 0
-	}
-	return has("SigCgt") && !has("SigBlk")
+	return p.hasSignal("SigCgt", signal) && !p.blocks(signal)
+}
+
+func (p process) blocks(signal syscall.Signal) bool { return p.hasSignal("SigBlk", signal) }
+
+// hasSignal reports whether a mask in the status of the process has a signal.
+func (p process) hasSignal(key string, signal syscall.Signal) bool {
+	mask, _ := strconv.ParseUint(strings.Join(p.status(key), ""), 16, 64)
+	return mask&(1<<(signal-1)) != 0
 }
 
 // logDescriptors returns the numbers of the files that the process has opened only for writing, or "" if they are hidden.

@@ -45,7 +45,7 @@ func Begin(ctx context.Context, m Master) *Watch {
 		return nil
 	}
 	w.gateway = w.master.gateway()
-	// HAProxy loses a signal that arrives while it starts or reloads.
+	// HAProxy loses a signal that arrives while it starts or reloads. The workers of nginx's earlier reload must count as old.
 	for end := time.Now().Add(readyTimeout); !w.ready() && time.Now().Before(end); {
 		if wait.For(ctx, pollInterval) != nil {
 			return nil
@@ -61,7 +61,15 @@ func Begin(ctx context.Context, m Master) *Watch {
 }
 
 // ready reports whether the master would act on a reload signal now.
-func (w *Watch) ready() bool { return w.gateway != haproxy || w.master.handles(syscall.SIGUSR2) }
+func (w *Watch) ready() bool {
+	switch w.gateway {
+	case haproxy:
+		return w.master.handles(syscall.SIGUSR2)
+	case nginx:
+		return !w.master.blocks(syscall.SIGHUP)
+	}
+	return true
+}
 
 // workers returns the children of the master that may accept connections.
 func (w *Watch) workers() (list []process) {
@@ -92,6 +100,7 @@ func (w *Watch) Await(ctx context.Context, timeout time.Duration) (certain bool,
 		switch waited := time.Since(begun); {
 		case fresh > 0 && old == 0 && w.ready():
 			return true, nil
+		case w.gateway == nginx && waited < timeout && !w.ready(): // the new workers may be those of somebody else's reload
 		case settled:
 			return w.gateway == haproxy && w.ready(), nil
 		case waited < timeout, waited < maxBusyFactor*timeout+handoverTimeout && (fresh > 0 || alive && master.busy):
