@@ -50,6 +50,15 @@ func (t *Tracker) noteFailure(now time.Time, hook Hook, process Process) {
 	r.Failure.Process = process
 }
 
+// noteOtherSites dates a failure anew if it began before a trial, and only other sites fail now. Each site has its own result.
+func (t *Tracker) noteOtherSites(sites *Sites) {
+	f := &t.record.Failure
+	beganEarlier := !f.ByChange && f.Revision < t.trialFrom
+	if beganEarlier && t.files.Revision >= t.trialFrom && sites != nil && sites.Fresh {
+		f.Revision = t.files.Revision
+	}
+}
+
 // suspectsNewerFiles reports whether a running gateway may have failed with files that came after those of the last run.
 func (t *Tracker) suspectsNewerFiles() bool {
 	r, findsFiles := t.record, t.hooks.Apply == ""

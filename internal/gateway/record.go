@@ -51,8 +51,8 @@ type Span struct {
 
 // Sites has these fields of a webprobe.Verdict.
 type Sites struct {
-	Untested, Down   []string
-	ByEdits, Partial bool
+	Untested, Down          []string
+	ByEdits, Fresh, Partial bool
 }
 
 // Files names one state of the tree on the disk.

@@ -429,6 +429,7 @@ func (t *Tracker) healthFailed(now time.Time, result *Run) {
 	}
 	failedBefore := r.Health.Failed() && r.Health.Files.Generation == t.files.Generation
 	t.noteFailure(now, Health, result.Process)
+	t.noteOtherSites(result.Sites)
 	stoppedAtRest := result.Process == Stopped && !t.onTrial && r.Healthy.Generation == t.files.Generation
 	if failedBefore || stoppedAtRest || now.Add(healthInterval).After(cmp.Or(t.failingAcross, r.FailingSince).Add(t.hooks.HealthTimeout)) {
 		r.Health = result

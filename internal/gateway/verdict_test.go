@@ -37,3 +37,18 @@ func TestVerdictOfAGatewayThatCannotBeAsked(t *testing.T) {
 		t.Error("the failure lasts after the take-back")
 	}
 }
+
+func TestAnEarlierFailureDoesNotHideThatOfOtherSites(t *testing.T) {
+	for _, fresh := range []bool{false, true} {
+		now := time.Now()
+		k := New(Hooks{Health: "ask"}, Record{})
+		k.record.Failure = Failure{Since: now, Revision: 1}
+		k.trialFrom = 2
+		k.files.Revision = 2
+
+		k.healthFailed(now, &Run{Process: Running, Sites: &Sites{Fresh: fresh}})
+		if blamesTrial := k.Record().Failure.Revision == 2; blamesTrial != fresh {
+			t.Errorf("other sites: %t; %+v", fresh, k.Record().Failure)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 )
 
 // This file decides whether the failure of a site counts against the gateway's files.
@@ -99,6 +100,8 @@ type Verdict struct {
 	Err error // of a site that counts
 	// ByEdits is true if that site has begun to fail with files that are not released.
 	ByEdits bool
+	// Fresh is true if, with ByEdits, none of the sites that count has counted before this load.
+	Fresh bool
 	// Abstains is true if this gateway cannot judge a change, and another one may.
 	Abstains bool
 	// Partial is true if it abstains only for some sites that failed before. It has judged the others.
@@ -162,6 +165,7 @@ func (m *sites) verdict(at Moment) (v Verdict) {
 	v.Abstains = cannotAsk || missesSite
 	v.Partial = missesSite && !cannotAsk
 	v.ByEdits = v.ByEdits && !at.Purged && !errors.Is(v.Err, ErrReinstalled)
+	v.Fresh = v.ByEdits && !slices.ContainsFunc(m.all, func(s *siteState) bool { return s.standing == blamed && s.wasBlamed })
 	v.Down = down.all()
 	return v
 }

@@ -60,6 +60,7 @@ type siteState struct {
 	spoke       bool    // it has answered in its protocol with its released block
 	silent      bool    // it has not, as after `return 444`
 	inherited   bool    // it was blamed with released files before the present load
+	wasBlamed   bool    // the same with any files
 
 	releasedBackend string // "" after a restart
 	servedBeside    int    // Moment.Held at its last good answer with all files of the disk
@@ -95,7 +96,8 @@ func (m *sites) adopt(conf Config, at Moment) {
 	known := make(map[Site]*siteState, len(before))
 	dispensable := make(map[*siteState]bool, len(before))
 	for _, s := range before {
-		s.inherited = s.standing == blamed && (s.inherited || m.wasRelease)
+		s.wasBlamed = s.standing == blamed
+		s.inherited = s.wasBlamed && (s.inherited || m.wasRelease)
 		dispensable[s] = m.isDispensable(s, at)
 		s.configured = false
 		s.skipped = false

@@ -30,3 +30,16 @@ func TestAnotherGatewayTriesWhatCanAffectASiteThatFailsOnlyHere(t *testing.T) {
 		})
 	}
 }
+
+func TestAFailureIsFreshIfOnlyOtherSitesFailedBefore(t *testing.T) {
+	const up, first = "a/80/200 b/80/200", "a/80/502 b/80/200"
+	for second, want := range map[string]bool{first: false, "a/80/502 b/80/502": false, "a/80/200 b/80/502": true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := released(t, filesOf(up, ""), up)
+			f.load(t, filesOf(first, ""), first, webprobe.Moment{})
+			if v := f.load(t, filesOf(second, ""), second, webprobe.Moment{}); v.Err == nil || v.Fresh != want {
+				t.Errorf("%s: %+v", second, v)
+			}
+		})
+	}
+}
