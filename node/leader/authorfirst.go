@@ -174,7 +174,10 @@ func (g Gateway) mayRecover() bool { return g.Alive && g.failedBefore && !g.stop
 func (t *trial) failOn(r manifest.Rollout, g Gateway, now time.Time) RolloutStep {
 	why, grace := g.trouble()
 	turn := fate.Failure{Node: g.ID, UpTo: r.UpTo(g.ID), Since: g.firstFailed}
-	if grace != failureGracePeriod {
+
+	// A former suspect has passed a check before. It may only lack another suspect, such as its certificate.
+	mayLackSuspect := g.refuses && t.retries() && !t.commits[0].Retry.Kept
+	if grace != failureGracePeriod || mayLackSuspect {
 		return setAside(r, g.Name+": "+why, turn)
 	}
 

@@ -93,6 +93,17 @@ func TestWhichGatewayDecidesARollout(t *testing.T) {
 	}
 }
 
+func TestOnlyAFormerSuspectIsSetAsideForARefusal(t *testing.T) {
+	for retry, want := range map[manifest.Retry]bool{{}: false, {Of: 1, Kept: true}: false, {Of: 1}: true} {
+		tr := newTrial("site", 1)
+		tr.note([]manifest.Commit{{Revision: 2, Retry: retry}}, 2)
+		step := tr.failOn(manifest.Rollout{Base: 1, Newest: 2}, Gateway{Failed: "a file is missing", refuses: true}, time.Unix(1, 0))
+		if fate.IsSetAside(step.Why) != want {
+			t.Errorf("%+v: %s", retry, step.Why)
+		}
+	}
+}
+
 func TestAWaitingEditGoesToItsAuthor(t *testing.T) {
 	for _, failing := range []bool{false, true} {
 		r := manifest.Rollout{Base: 1, Newest: 5, Rules: manifest.RolloutRules{AuthorFirst: true}}

@@ -91,7 +91,8 @@ func (g *Gateway) noteFailure(t *pb.TreeState, r manifest.Rollout) {
 	g.hooked = len(t.GetHooks()) > 0 || t.GetHealth().GetBusy() || f != nil
 	g.failedBefore, g.stopped = f != nil && f.GetRevision() <= uint64(r.Base), f.GetStopped()
 	g.compares, g.inexact = t.GetGateway().GetCompares(), t.GetGateway().GetInexact()
-	g.checkHangs = t.GetGateway().GetCheckTimedOut() && (f == nil || g.failedBefore)
+	g.refuses = t.GetHealth().GetRefused() > uint64(r.Base) && (f == nil || g.failedBefore)
+	g.checkHangs = g.refuses && t.GetGateway().GetCheckTimedOut()
 	g.firstFailed = manifest.Revision(f.GetRevision())
 	reloading := r.UpTo(g.ID) > r.Base && t.GetGateway().GetHealthy() <= uint64(r.Base) // which may still fail
 	g.abstains = g.Alive && t.GetGateway().GetUnasked() && f == nil && t.GetHealth().GetFailed() == "" && !reloading

@@ -43,7 +43,8 @@ type Gateway struct {
 	hooked       bool // it has run apply or health
 	failedBefore bool // it has been failing since before the rollout
 	stopped      bool // its process does not run
-	checkHangs   bool // its check has timed out, and nothing else has failed with the change
+	refuses      bool // its check refuses the change, and nothing else has failed with it
+	checkHangs   bool // … because it has timed out
 	abstains     bool // its health gives no verdict
 	awaitsWriter bool // its reload waits for an unfinished local edit
 	recalls      bool // it fails with a change that it has received, which is to be taken back
