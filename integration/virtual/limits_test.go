@@ -140,12 +140,17 @@ func (o *oracle) excusesLag(n *vcluster.Node) bool {
 		o.excuse(limitLastResort, o.c.Kind() != vcluster.WSO2 && o.isLastResort(n))
 }
 
-// isLastResort reports whether a node lacks its directory, or waits for the end of an installation while no other gateway is sound.
+// isLastResort reports whether a node lacks its directory, or has another or an unfinished one while no other gateway is sound.
 func (o *oracle) isLastResort(n *vcluster.Node) bool {
 	const installTime = 6 * time.Second
 	sound := func(g *vcluster.Node) bool {
 		return g != n && !o.of(g).readySince.IsZero() && badFile(g.Gateway.Serves()) == ""
 	}
+	hasTakenOver := func(g *vcluster.Node) bool { return sound(g) && time.Since(o.of(g).readySince) > installTime }
+	if o.of(n).had(time.Time{}, otherRoots) && !slices.ContainsFunc(o.c.Gateways(), hasTakenOver) {
+		return true
+	}
+
 	return o.of(n).had(time.Now().Add(-time.Second), noDirectory) ||
 		o.of(n).had(time.Now().Add(-installTime), noDirectory) && !slices.ContainsFunc(o.c.Gateways(), sound)
 }

@@ -117,6 +117,11 @@ func (p *play) difference() error {
 	if p.Kind() == vcluster.WSO2 {
 		return p.refusalLeft()
 	}
+
+	// A former suspect is on no disk until its next trial begins.
+	if said := first.Ask("rollout", "status").Output; !strings.Contains(said, "no rollout is in progress") {
+		return fmt.Errorf("a rollout has not ended: %s", said)
+	}
 	return nil
 }
 
