@@ -166,6 +166,7 @@ func (p *Planner) Finish(now time.Time, result *Run) {
 	}
 	if p.running == Health && result != nil && result.OK && !result.Unasked {
 		p.overrule(false)
+		p.acquitStranded()
 	}
 	p.running = ""
 }

@@ -260,8 +260,28 @@ func (p *Planner) acquits(result Run) bool {
 // acquit has those changes offered again.
 func (p *Planner) acquit() {
 	for _, t := range p.Trees {
-		if repairs := p.repairsOf(t); len(repairs) > 0 {
-			t.Tracker.record.Acquitted = Span{After: repairs[0].Revision - 1, UpTo: repairs[len(repairs)-1].Revision}
-		}
+		t.acquit(p.repairsOf(t))
 	}
+}
+
+// acquitStranded has the changes offered again with which a gateway has recovered, while the check kept their take-back from it.
+func (p *Planner) acquitStranded() {
+	for _, t := range p.Trees {
+		t.acquit(lists.Filter(t.refusedTakeBacks(), func(c manifest.Commit) bool { return fate.Repairs(c, p.Self, p.Name) }))
+	}
+}
+
+func (t *Tree) acquit(repairs []manifest.Commit) {
+	if len(repairs) > 0 {
+		t.Tracker.record.Acquitted = Span{After: repairs[0].Revision - 1, UpTo: repairs[len(repairs)-1].Revision}
+	}
+}
+
+// refusedTakeBacks returns the take-backs of loaded changes that the check refuses, as when a site needs a suspected certificate.
+func (t *Tree) refusedTakeBacks() []manifest.Commit {
+	if t.Refusal.Cause != ByCheck {
+		return nil
+	}
+	loaded := t.Tracker.record.Loaded.Revision
+	return lists.Filter(t.commitsIn(loaded, t.Log.Revision), func(c manifest.Commit) bool { return isTakeBack(c) && c.TakesBack <= loaded })
 }

@@ -116,6 +116,12 @@ func (p *Planner) nextPass(now time.Time, t *Tree, plan *Plan) manifest.Revision
 	if t.passing || !p.goesAlone(t) {
 		return 0
 	}
+
+	// The change may need files of another tree that the other gateways will not get.
+	if slices.ContainsFunc(p.others(t), func(o *Tree) bool { return len(o.refusedTakeBacks()) > 0 }) {
+		return 0
+	}
+
 	r := t.Log.Rollout
 	t.Tracker.noteProof() // a hook that the settings lack ends within a plan
 	rev := min(t.Tracker.Proven(r.Base), r.UpTo(p.Self))

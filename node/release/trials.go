@@ -43,6 +43,7 @@ func (g *Gate) MayOffer(back manifest.Revision, changes []manifest.Change) bool 
 	disk, r := g.facts.Disk, g.facts.Tracker.Record()
 	editedAgain := slices.ContainsFunc(changes, func(c manifest.Change) bool { return slices.Contains(disk.Moving, c.Path) })
 	mayHaveStoppedIt := r.Failure.ByChange && r.Failure.Process == gateway.Stopped // then they must not stop another gateway
-	hasReturned := r.Ended().Revision >= back || len(g.planner().Waits(&g.facts).Stuck()) > 0
+	cannotReturn := len(g.planner().Waits(&g.facts).Stuck()) > 0 || g.facts.Refusal.Cause == gateway.ByCheck
+	hasReturned := r.Ended().Revision >= back || cannotReturn
 	return disk.Known && hasReturned && !editedAgain && !mayHaveStoppedIt && !g.planner().FailsOnTrial()
 }
