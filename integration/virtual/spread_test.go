@@ -153,6 +153,12 @@ func (o *oracle) lostToOwnCommit(edit *write) bool {
 	})
 }
 
+// fellWithItsBase reports whether an edit of a harmful version was made out of the cluster's reach, and is a saved copy.
+func (o *oracle) fellWithItsBase(edit *write) bool {
+	hasBadBase := edit.replaced != nil && edit.replaced.isHarmful()
+	return hasBadBase && edit.trace.hasCopy && o.of(edit.node).hadAt(edit.at, noDaemon, badLink)
+}
+
 // wasSetAsideTwice reports whether a fault has also interrupted the second trial of a change.
 func (o *oracle) wasSetAsideTwice(w *write) bool {
 	if w.trace.offeredAt.IsZero() || w.trace.setAsideAt.IsZero() {
