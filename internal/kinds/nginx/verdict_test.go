@@ -43,3 +43,19 @@ func TestAFailureIsFreshIfOnlyOtherSitesFailedBefore(t *testing.T) {
 		})
 	}
 }
+
+func TestALaterProbeAcquitsIfTheFirstDidNotKnowTheLoad(t *testing.T) {
+	const up, down = "a/80/200 b/80/200", "a/80/502 b/80/200"
+	synctest.Test(t, func(t *testing.T) {
+		f := released(t, filesOf(up, ""), up)
+		f.other = webprobe.Works
+		f.load(t, filesOf(up, "gzip on;"), down, webprobe.Moment{})
+		f.load(t, filesOf(up, ""), down, webprobe.Moment{Returned: true, Cleared: true})
+
+		f.at.Released = true
+		f.probe(t, nil) // its second request ends in the background
+		if got := wordFor(f.probe(t, nil)); got != "acquits" {
+			t.Errorf("the gateway %s without the change", got)
+		}
+	})
+}

@@ -139,24 +139,21 @@ func (p *Prober) roundBeside(ctx context.Context, at Moment, choose func(*sites)
 	return ended
 }
 
-// Opinions asks the sites of some keys for another gateway. It asks nothing that its own files lack.
+// Opinions asks the sites of some keys for another gateway. It asks nothing that its own files lacked at the last probe.
 func (p *Prober) Opinions(ctx context.Context, keys []string) []Opinion {
 	opinions := make([]Opinion, len(keys))
 	r := &round{Prober: p, at: p.gateway.Moment()}
 
-	var positions []int
-	var chosen []*siteState
-	var routes []Route
-	r.update(ctx, func(m *sites) {
-		positions, chosen = m.withKeys(keys[:min(len(keys), maxRequests)])
-		routes = routesOf(chosen)
-	})
+	p.mu.Lock()
+	positions, chosen := p.sites.withKeys(keys[:min(len(keys), maxRequests)])
+	routes := routesOf(chosen)
+	p.mu.Unlock()
 
 	for i := range routes {
 		routes[i].unique = routes[i].Cached
 	}
 	answers := p.pacer.askAll(ctx, routes, time.Now().Add(time.Second))
-	r.update(ctx, func(m *sites) {
+	current := r.update(ctx, func(m *sites) {
 		for _, s := range r.noteAnswers(chosen, answers) {
 			if m.judged && s.standing == unjudged && m.judge(s, r.at, NoOpinion) == outage {
 				s.standing = outage
@@ -168,6 +165,15 @@ func (p *Prober) Opinions(ctx context.Context, keys []string) []Opinion {
 			}
 		}
 	})
+
+	// The standings are those of an earlier load until the next probe. A good answer needs none.
+	if !current && r.at.Released {
+		for i, a := range answers {
+			if a.serves() {
+				opinions[positions[i]] = Works
+			}
+		}
+	}
 	return opinions
 }
 

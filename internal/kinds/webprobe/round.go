@@ -127,7 +127,7 @@ func (r *round) repeat(ctx context.Context, failing []*siteState, opinions map[*
 	r.mu.Lock()
 	suspects := lists.Filter(failing, func(s *siteState) bool {
 		next := r.sites.judge(s, r.at, opinions[s])
-		return next != s.standing && (next == blamed || next == outageHere) || next == blamed && r.mayAcquit()
+		return next != s.standing && (next == blamed || next == outageHere) || next == blamed && r.mayAcquit(s)
 	})
 	routes := routesOf(suspects)
 	r.mu.Unlock()
@@ -147,8 +147,11 @@ func (r *round) repeat(ctx context.Context, failing []*siteState, opinions map[*
 	}
 }
 
-// mayAcquit reports whether this round shows the sites without the changes that they have convicted.
-func (r *round) mayAcquit() bool { return r.decides && r.at.Released && r.at.Cleared }
+// mayAcquit reports whether this round shows a site without the changes that it has convicted.
+// That can be a later round, because the first may begin before the node knows what was loaded.
+func (r *round) mayAcquit(s *siteState) bool {
+	return (r.decides || s.wasBlamed) && r.at.Released && r.at.Cleared
+}
 
 // conclude gives the failing sites their standings.
 func (r *round) conclude(failing []*siteState, opinions map[*siteState]Opinion) {
@@ -157,12 +160,12 @@ func (r *round) conclude(failing []*siteState, opinions map[*siteState]Opinion) 
 	for _, s := range lists.Filter(failing, m.fails) {
 		was := s.standing
 		s.standing = m.judge(s, r.at, opinions[s])
-		if was == blamed && r.mayAcquit() {
+		if was == blamed && r.mayAcquit(s) {
 			s.standing = excuse(opinions[s])
 		}
 
 		// An outage can also become known while further suspects are on trial.
-		if blamedWrongly := was == blamed && (r.mayAcquit() || r.at.Returned && s.standing == outage); blamedWrongly {
+		if blamedWrongly := was == blamed && (r.mayAcquit(s) || r.at.Returned && s.standing == outage); blamedWrongly {
 			r.acquits = !r.recovered
 		}
 		if s.standing != was && r.at.Released && !r.at.Approved && s.established {
