@@ -24,6 +24,8 @@ const (
 	recentRevisions = 1000
 	// maxLostEdits bounds the list in an answer.
 	maxLostEdits = 1000
+	// acquittalTimeout bounds the wait for a probe after a take-back. Sites that hang make it slow.
+	acquittalTimeout = 45 * time.Second
 )
 
 // trace returns the changes of some commits of all trees, from a revision on. A change is only suspected while an
@@ -46,10 +48,18 @@ func (w *waiter) trace(from manifest.Revision, matters func(manifest.Commit) boo
 
 // mayAcquit reports whether a gateway has yet to show that it works without the changes of a take-back.
 func (w *waiter) mayAcquit(back manifest.Commit) bool {
-	if back.FailedOn == "" || time.Since(time.Unix(0, back.Time)).Abs() > verdictTimeout {
+	age := time.Since(time.Unix(0, back.Time)).Abs()
+	if back.FailedOn == "" || age > acquittalTimeout {
 		return false
 	}
-	g := lists.Named(w.treesOf(cluster.NodeID(back.FailedOn)), back.Tree).GetGateway()
+
+	state := lists.Named(w.treesOf(cluster.NodeID(back.FailedOn)), back.Tree)
+	g := state.GetGateway()
+	stillProbes := state.GetHealth().GetBusy() && g.GetWaits() == ""
+	if age > verdictTimeout && !stillProbes && !g.GetOffers() {
+		return false
+	}
+
 	stillFails := g.GetFailure() != nil && !g.GetFailure().GetStopped() && g.GetFailure().GetRevision() < uint64(back.Revision)
 	return g.GetCompares() && (stillFails || g.GetOffers())
 }
