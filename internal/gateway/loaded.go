@@ -282,6 +282,11 @@ func (t *Tree) refusedTakeBacks() []manifest.Commit {
 	if t.Refusal.Cause != ByCheck {
 		return nil
 	}
+	return t.unloadedTakeBacks()
+}
+
+// unloadedTakeBacks returns the take-backs of changes that the gateway still runs.
+func (t *Tree) unloadedTakeBacks() []manifest.Commit {
 	loaded := t.Tracker.record.Loaded.Revision
 	return lists.Filter(t.commitsIn(loaded, t.Log.Revision), func(c manifest.Commit) bool { return isTakeBack(c) && c.TakesBack <= loaded })
 }

@@ -68,7 +68,7 @@ func (p *Planner) BlamesReceived(now time.Time, t *Tree) (blames, confirmed bool
 // TrialState has the fields of pb.GatewayState with these names.
 type TrialState struct {
 	OnTrial, Inexact, Offers bool
-	CheckTimedOut            bool              // the gate sets it
+	Inconclusive             bool
 	Held                     manifest.Revision // only if the disk has had it
 	Sites                    *Sites            // of the last run of `health` for any tree, or nil
 }
@@ -77,6 +77,7 @@ type TrialState struct {
 func (p *Planner) TrialState(t *Tree, offered manifest.Revision) TrialState {
 	s := TrialState{Inexact: p.ProvesNothing(t), Offers: t.Tracker.record.Acquitted.UpTo > offered, Sites: p.sites}
 	s.Held = p.undone(t)
+	s.Inconclusive = slices.ContainsFunc(p.others(t), func(o *Tree) bool { return o.loadWait.Stuck && len(o.unloadedTakeBacks()) > 0 })
 	s.OnTrial = slices.ContainsFunc(p.Trees, func(o *Tree) bool {
 		r := o.Tracker.record
 		recovers := r.Failure.ByEdit && (r.Busy() || p.awaitsTakeBack(o))

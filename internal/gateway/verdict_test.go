@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
@@ -49,6 +50,24 @@ func TestAnEarlierFailureDoesNotHideThatOfOtherSites(t *testing.T) {
 		k.healthFailed(now, &Run{Process: Running, Sites: &Sites{Fresh: fresh}})
 		if blamesTrial := k.Record().Failure.Revision == 2; blamesTrial != fresh {
 			t.Errorf("other sites: %t; %+v", fresh, k.Record().Failure)
+		}
+	}
+}
+
+func TestAFailureBesideATakeBackThatCannotBeLoadedIsInconclusive(t *testing.T) {
+	for name, c := range map[string]struct {
+		loaded      manifest.Revision
+		stuck, want bool
+	}{
+		"a typo stops the reload": {2, true, true},
+		"the reload is due":       {2, false, false},
+		"it was loaded":           {3, true, false},
+	} {
+		p, main, shared := twoTrees([]manifest.Commit{{Revision: 3, TakesBack: 2}}, nil)
+		main.Tracker.record.Loaded.Revision = c.loaded
+		main.loadWait.Stuck = c.stuck
+		if got := p.TrialState(shared, 0).Inconclusive; got != c.want {
+			t.Errorf("%s: %t", name, got)
 		}
 	}
 }

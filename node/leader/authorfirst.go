@@ -174,6 +174,9 @@ func (g Gateway) mayRecover() bool { return g.Alive && g.failedBefore && !g.stop
 func (t *trial) failOn(r manifest.Rollout, g Gateway, now time.Time) RolloutStep {
 	why, grace := g.trouble()
 	turn := fate.Failure{Node: g.ID, UpTo: r.UpTo(g.ID), Since: g.firstFailed}
+	if g.inconclusive {
+		turn.Since = 0 // it acquits no earlier suspect either
+	}
 
 	// A former suspect has passed a check before. It may only lack another suspect, such as its certificate.
 	mayLackSuspect := g.refuses && t.retries() && !t.commits[0].Retry.Kept
@@ -240,7 +243,7 @@ func (g Gateway) trouble() (why string, grace time.Duration) {
 		return "it got the change and does not answer any more", 0
 	case g.stopped:
 		return "its gateway does not run", verdictTimeout
-	case g.Failed != "" && g.checkHangs:
+	case g.Failed != "" && g.inconclusive:
 		return g.Failed, verdictTimeout
 	case g.Failed != "":
 		return g.Failed, failureGracePeriod

@@ -20,7 +20,7 @@ func TestWhichGatewayDecidesARollout(t *testing.T) {
 		"stopped":  {hooked: true, Failed: "no pid", failedBefore: true, stopped: true},
 		"broken":   {hooked: true, Failed: "500", failedBefore: true},
 		"recovers": {hooked: true, failedBefore: true},
-		"hangs":    {hooked: true, Failed: "the check did not end", checkHangs: true},
+		"hangs":    {hooked: true, Failed: "the check did not end", inconclusive: true},
 		"inexact":  {hooked: true, inexact: true},
 		"joiner":   {},
 		"drained":  {hooked: true, Failed: "no pid", drained: true},

@@ -92,7 +92,7 @@ func (g *Gateway) noteFailure(t *pb.TreeState, r manifest.Rollout) {
 	g.failedBefore, g.stopped = f != nil && f.GetRevision() <= uint64(r.Base), f.GetStopped()
 	g.compares, g.inexact = t.GetGateway().GetCompares(), t.GetGateway().GetInexact()
 	g.refuses = t.GetHealth().GetRefused() > uint64(r.Base) && (f == nil || g.failedBefore)
-	g.checkHangs = g.refuses && t.GetGateway().GetCheckTimedOut()
+	g.inconclusive = t.GetGateway().GetInconclusive()
 	g.firstFailed = manifest.Revision(f.GetRevision())
 	reloading := r.UpTo(g.ID) > r.Base && t.GetGateway().GetHealthy() <= uint64(r.Base) // which may still fail
 	g.abstains = g.Alive && t.GetGateway().GetUnasked() && f == nil && t.GetHealth().GetFailed() == "" && !reloading

@@ -44,7 +44,7 @@ type Gateway struct {
 	failedBefore bool // it has been failing since before the rollout
 	stopped      bool // its process does not run
 	refuses      bool // its check refuses the change, and nothing else has failed with it
-	checkHangs   bool // … because it has timed out
+	inconclusive bool // its failure says nothing about the change
 	abstains     bool // its health gives no verdict
 	awaitsWriter bool // its reload waits for an unfinished local edit
 	recalls      bool // it fails with a change that it has received, which is to be taken back
@@ -96,7 +96,7 @@ func NextRollout(r manifest.Rollout, gateways []Gateway, well time.Duration) Rol
 	for _, g := range gateways {
 		reached, tried := r.Reached(g.ID), r.UpTo(g.ID) > r.Base
 		switch {
-		case g.Failed != "" && reached && g.checkHangs:
+		case g.Failed != "" && reached && g.inconclusive:
 			return setAside(r, g.Name+": "+g.Failed, fate.Failure{})
 		case g.Failed != "" && (reached || tried && g.Held || g.uncorrected): // on other nodes the newest revision may be the repair
 			return failure(r, g.Name+": "+g.Failed)

@@ -67,7 +67,10 @@ func (g *Gate) Health() (h Health) {
 	h.Held = g.hold != nil && (g.hold.Deployment == nil || g.hold.Deployment.Phase == deploy.Open)
 	if g.refused != nil {
 		h.Refused, h.Failed = g.refused.upTo, "its check refuses the files: "+g.refused.Why
-		h.Trial.CheckTimedOut = g.refused.timedOut
+		failsWithTrial := h.Failure.Lasts() && g.facts.Log.Rollout != nil && h.Failure.Revision > g.facts.Log.Rollout.Base
+		if g.refused.timedOut && !failsWithTrial {
+			h.Trial.Inconclusive = true
+		}
 	}
 	return h
 }

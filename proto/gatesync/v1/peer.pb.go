@@ -1206,18 +1206,18 @@ type GatewayState struct {
 	// Why apply cannot run, although it is due: the tree has a refused edit, or lacks held files. That
 	// says nothing about the newest change, which the gateway has not loaded.
 	Waits         string          `protobuf:"bytes,4,opt,name=waits,proto3" json:"waits,omitempty"`
-	Held          uint64          `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`                                           // the newest revision that a guard keeps from the disk
-	Obstacle      *Obstacle       `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"`                                    // absent: none is known
-	Failure       *GatewayFailure `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"`                                      // absent: the gateway has not failed since it was last healthy
-	Unasked       bool            `protobuf:"varint,8,opt,name=unasked,proto3" json:"unasked,omitempty"`                                     // the last run of health gave no verdict
-	AwaitsWriter  bool            `protobuf:"varint,9,opt,name=awaits_writer,json=awaitsWriter,proto3" json:"awaits_writer,omitempty"`       // the reload waits for an unfinished local edit
-	Compares      bool            `protobuf:"varint,30,opt,name=compares,proto3" json:"compares,omitempty"`                                  // its version compares sites, declares repairs and offers changes again
-	OnTrial       bool            `protobuf:"varint,31,opt,name=on_trial,json=onTrial,proto3" json:"on_trial,omitempty"`                     // the gateway may have a change that no rollout has released to all nodes
-	Inexact       bool            `protobuf:"varint,32,opt,name=inexact,proto3" json:"inexact,omitempty"`                                    // it may have loaded other edits with that change, so its health proves nothing
-	Offers        bool            `protobuf:"varint,33,opt,name=offers,proto3" json:"offers,omitempty"`                                      // a take-back has not repaired it, and the node is about to offer those changes again
-	Untested      []string        `protobuf:"bytes,34,rep,name=untested,proto3" json:"untested,omitempty"`                                   // the sites that the last load can have broken unnoticed, for people
-	CheckTimedOut bool            `protobuf:"varint,35,opt,name=check_timed_out,json=checkTimedOut,proto3" json:"check_timed_out,omitempty"` // so its refusal says nothing about the files
-	Artifacts     *Artifacts      `protobuf:"bytes,20,opt,name=artifacts,proto3" json:"artifacts,omitempty"`                                 // absent unless the gateway finds its files by itself, and from older versions
+	Held          uint64          `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`                                     // the newest revision that a guard keeps from the disk
+	Obstacle      *Obstacle       `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"`                              // absent: none is known
+	Failure       *GatewayFailure `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"`                                // absent: the gateway has not failed since it was last healthy
+	Unasked       bool            `protobuf:"varint,8,opt,name=unasked,proto3" json:"unasked,omitempty"`                               // the last run of health gave no verdict
+	AwaitsWriter  bool            `protobuf:"varint,9,opt,name=awaits_writer,json=awaitsWriter,proto3" json:"awaits_writer,omitempty"` // the reload waits for an unfinished local edit
+	Compares      bool            `protobuf:"varint,30,opt,name=compares,proto3" json:"compares,omitempty"`                            // its version compares sites, declares repairs and offers changes again
+	OnTrial       bool            `protobuf:"varint,31,opt,name=on_trial,json=onTrial,proto3" json:"on_trial,omitempty"`               // the gateway may have a change that no rollout has released to all nodes
+	Inexact       bool            `protobuf:"varint,32,opt,name=inexact,proto3" json:"inexact,omitempty"`                              // it may have loaded other edits with that change, so its health proves nothing
+	Offers        bool            `protobuf:"varint,33,opt,name=offers,proto3" json:"offers,omitempty"`                                // a take-back has not repaired it, and the node is about to offer those changes again
+	Untested      []string        `protobuf:"bytes,34,rep,name=untested,proto3" json:"untested,omitempty"`                             // the sites that the last load can have broken unnoticed, for people
+	Inconclusive  bool            `protobuf:"varint,35,opt,name=inconclusive,proto3" json:"inconclusive,omitempty"`                    // its check has timed out, or it fails with a change that was taken back and that it cannot unload
+	Artifacts     *Artifacts      `protobuf:"bytes,20,opt,name=artifacts,proto3" json:"artifacts,omitempty"`                           // absent unless the gateway finds its files by itself, and from older versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1350,9 +1350,9 @@ func (x *GatewayState) GetUntested() []string {
 	return nil
 }
 
-func (x *GatewayState) GetCheckTimedOut() bool {
+func (x *GatewayState) GetInconclusive() bool {
 	if x != nil {
-		return x.CheckTimedOut
+		return x.Inconclusive
 	}
 	return false
 }
@@ -4143,7 +4143,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"+\n" +
 	"\x15HeldDeletionsResponse\x12\x12\n" +
-	"\x04keys\x18\x01 \x03(\x06R\x04keys\"\x8e\x04\n" +
+	"\x04keys\x18\x01 \x03(\x06R\x04keys\"\x8a\x04\n" +
 	"\fGatewayState\x12\x16\n" +
 	"\x06placed\x18\x01 \x01(\x04R\x06placed\x12\x16\n" +
 	"\x06loaded\x18\x02 \x01(\x04R\x06loaded\x12\x18\n" +
@@ -4158,8 +4158,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\bon_trial\x18\x1f \x01(\bR\aonTrial\x12\x18\n" +
 	"\ainexact\x18  \x01(\bR\ainexact\x12\x16\n" +
 	"\x06offers\x18! \x01(\bR\x06offers\x12\x1a\n" +
-	"\buntested\x18\" \x03(\tR\buntested\x12&\n" +
-	"\x0fcheck_timed_out\x18# \x01(\bR\rcheckTimedOut\x124\n" +
+	"\buntested\x18\" \x03(\tR\buntested\x12\"\n" +
+	"\finconclusive\x18# \x01(\bR\finconclusive\x124\n" +
 	"\tartifacts\x18\x14 \x01(\v2\x16.gatesync.v1.ArtifactsR\tartifacts\"s\n" +
 	"\tArtifacts\x12\x16\n" +
 	"\x06silent\x18\x01 \x01(\tR\x06silent\x12+\n" +
