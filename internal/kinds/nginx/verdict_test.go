@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/gatesync/gatesync/internal/kinds/webprobe"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 func TestAnotherGatewayTriesWhatCanAffectASiteThatFailsOnlyHere(t *testing.T) {
@@ -56,6 +57,22 @@ func TestALaterProbeAcquitsIfTheFirstDidNotKnowTheLoad(t *testing.T) {
 		f.probe(t, nil) // its second request ends in the background
 		if got := wordFor(f.probe(t, nil)); got != "acquits" {
 			t.Errorf("the gateway %s without the change", got)
+		}
+	})
+}
+
+func TestAGatewayWithHeldFilesReportsAnOutageAfterARestart(t *testing.T) {
+	const up, down = "a/80/200", "a/80/502"
+	synctest.Test(t, func(t *testing.T) {
+		files, holding := filesOf(up, ""), webprobe.Moment{Released: true, Held: 1}
+		f := released(t, files, up)
+		f.load(t, files, up, holding)
+		f.restart(f.prober.Stored())
+		f.load(t, files, down, holding)
+
+		ctx := platform.With(t.Context(), platform.Host{Network: f})
+		if got := f.prober.Opinions(ctx, []string{files.Routes[0].Key()})[0]; got != webprobe.Outage {
+			t.Errorf("its opinion is %d", got)
 		}
 	})
 }

@@ -14,6 +14,7 @@ type storedSite struct {
 	Digests
 	Unheard bool `json:"unheard,omitempty"` // the opposite of siteState.spoke
 	Blamed  bool `json:"blamed,omitempty"`
+	Beside  int  `json:"beside,omitempty"` // siteState.servedBeside
 }
 
 // restoreSites returns the sites for a result of encode.
@@ -24,6 +25,7 @@ func restoreSites(encoded string) *sites {
 	m := &sites{away: map[string]bool{}, backends: map[string]backendState{}, partial: encoded == "" || len(stored) >= maxStored}
 	for _, s := range stored {
 		state := &siteState{Route: Route{Site: s.Site}, established: true, released: s.Digests, spoke: !s.Unheard}
+		state.servedBeside = s.Beside
 		if s.Blamed {
 			state.standing = blamed
 		}
@@ -37,7 +39,7 @@ func (m *sites) encode() string {
 	for _, s := range slices.Concat(m.all, m.dormant) {
 		mayWork := s.standing == unjudged || s.spoke && m.lacksBackend(s) // its application may be back after the restart
 		if s.established && s.URL != "" && (mayWork && len(stored) < maxStored || s.standing == blamed) {
-			stored = append(stored, storedSite{s.Site, s.released, !s.spoke, s.standing == blamed})
+			stored = append(stored, storedSite{s.Site, s.released, !s.spoke, s.standing == blamed, s.servedBeside})
 		}
 	}
 	if m.partial && len(stored) == 0 {
