@@ -166,13 +166,14 @@ func (p *Planner) suspectsFirst(main *Tree) bool {
 		return true
 	}
 
-	recent, _ := p.busyFiles(main)
-	busy := fate.BusyAnywhere(recent, main.namedBusy())
+	// Saves before the trial may be a person's, and the other tree may have a far busier file.
+	commits, _ := main.Since(main.Log.Rollout.Base)
+	busy := fate.BusyAnywhere(commits, main.namedBusy())
 	isOrdinary := func(ch manifest.Committed) bool { return busy.Rank(ch.Path) == 0 && !ch.New.IsDir() }
-	return slices.ContainsFunc(recent, func(c manifest.Commit) bool {
+	return slices.ContainsFunc(commits, func(c manifest.Commit) bool {
 		mayHaveStartedWith := p.isOwnEdit(c) && !main.Tracker.seenHealthy
 		mayBeCause := c.Revision <= failure.Revision || c.Retry.Of != 0 || mayHaveStartedWith
-		return c.Revision > main.Log.Rollout.Base && mayBeCause && slices.ContainsFunc(c.Changes, isOrdinary)
+		return mayBeCause && slices.ContainsFunc(c.Changes, isOrdinary)
 	})
 }
 

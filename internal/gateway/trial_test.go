@@ -114,3 +114,13 @@ func TestAnEarlierLoadProvesNoRevisionThatIsStillArriving(t *testing.T) {
 		}
 	}
 }
+
+func TestSavesBeforeATrialDoNotClearTheMainTree(t *testing.T) {
+	p, main, _ := twoTrees(nil, nil)
+	main.Since = func(after manifest.Revision) ([]manifest.Commit, bool) { return by("me", 1, 2, 3)[after:], true }
+	main.Log.Rollout = triedBy("me", 3, manifest.RolloutRunning)
+	main.Tracker.record.Failure = Failure{Since: time.Unix(1, 0), Revision: 3}
+	if !p.suspectsFirst(main) {
+		t.Error("the certificates are suspected first")
+	}
+}
