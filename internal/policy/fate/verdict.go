@@ -15,6 +15,8 @@ const (
 	maxGuesses = 3
 	// maxAlone is how many suspects of that last take-back are then tried one by one. Each bad one breaks the gateway again.
 	maxAlone = 20
+	// leadTime is how long before a trial the saves of a suspect count. Earlier ones may be the attempts of a person.
+	leadTime = 10 * time.Second
 	// Edits of one revision were made together if they are less than editGap apart. Times count up to maxEditAge.
 	editGap    = time.Second
 	maxEditAge = 10 * time.Minute
@@ -57,7 +59,7 @@ type Verdict struct {
 // Each verdict takes at least one of its changes from the gateway.
 func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verdict) {
 	var tried, queued, published []*group
-	busy := BusyAnywhere(slices.Concat(f.Before, commits), f.Named)
+	busy := f.busyAround(commits)
 	for _, g := range groupsOf(back, commits) {
 		g.rank = busy.Rank(g.paths...)
 		switch c := g.last(); {
@@ -94,6 +96,15 @@ func Judge(f Failure, commits []manifest.Commit, back []manifest.Change) (v Verd
 	}
 	v.Retries = append(v.Retries, acquitted...)
 	return v
+}
+
+// busyAround counts the saves during the commits of a trial, and just before them.
+func (f Failure) busyAround(commits []manifest.Commit) Busy {
+	tooEarly := func(c manifest.Commit) bool {
+		return len(commits) == 0 || time.Duration(commits[0].Time-c.Time) >= leadTime
+	}
+	before := slices.DeleteFunc(slices.Clone(f.Before), tooEarly)
+	return BusyAnywhere(slices.Concat(before, commits), f.Named)
 }
 
 // oneByOne gives each of several suspects a trial of its own, the least likely cause first.
