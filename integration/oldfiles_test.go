@@ -185,7 +185,7 @@ func TestHeldNamesRestoreForADirectoryMissingAtTheStart(t *testing.T) {
 	n.stop()
 	b.shell(n, `rm -r "$1"`)
 	n.start()
-	if a := n.ask("held"); !strings.Contains(a.stdout, "`gatesync restore`") || strings.Contains(a.stderr, "approve") {
+	if a := n.ask("held"); !strings.Contains(a.stdout, "`gatesync restore --data-dir ") || strings.Contains(a.stderr, "approve") {
 		t.Errorf("held: %+v", a)
 	}
 
