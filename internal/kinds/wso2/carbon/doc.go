@@ -1,4 +1,5 @@
-// Package carbon reads the directory of a WSO2 product: where its trees and settings are, and which version it has.
+// Package carbon has the table of WSO2's products, and reads the directory of one: which product and version it has,
+// and what its settings say about ports and timers. A new product is one row in products.go.
 //
 // It is apart from package wso2 because package product, in a lower layer, needs the same answers. It changes nothing.
 package carbon

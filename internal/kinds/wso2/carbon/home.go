@@ -4,26 +4,32 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 )
 
 // The trees below the product's directory.
 const (
-	ServerDir   = "repository/deployment/server" // of the super tenant
-	TenantsDir  = "repository/tenants"           // of the other tenants
-	RegistryDir = "registry"                     // of Micro Integrator
+	ServerDir     = "repository/deployment/server" // of the super tenant
+	UserStoresDir = ServerDir + "/userstores"      // its secondary user stores
+	TenantsDir    = "repository/tenants"           // of the other tenants
+	RegistryDir   = "registry"                     // of Micro Integrator
 )
 
 // VersionFile names the product and its version. Each archive of the product brings it.
 const VersionFile = "bin/version.txt"
 
+// updatesFile has the name of the product's archive.
+const updatesFile = "updates/product.txt"
+
 // ConfDir returns the directory of the settings, relative to the product's.
 func ConfDir(home string) string {
-	for _, file := range []string{"conf/carbon.xml", "conf/deployment.toml"} {
-		if _, err := os.Stat(filepath.Join(home, file)); err == nil {
-			return "conf" // of the integrators
-		}
+	if exists(home, "conf/carbon.xml") || exists(home, "conf/deployment.toml") {
+		return "conf" // of the integrators
 	}
 	return "repository/conf"
 }
@@ -39,7 +45,8 @@ const number = `(\d{1,9}\.\d{1,9}\.\d{1,9})`
 var (
 	numberInText = regexp.MustCompile(number)
 	numberInXML  = regexp.MustCompile(`<Version>\s*` + number)
-	numberInName = regexp.MustCompile(`wso2am-` + number)
+	archiveName  = regexp.MustCompile(`(wso2[a-z-]+)-` + number)
+	productName  = regexp.MustCompile(`(?m)^\s*(?:WSO2\s+)?(\S.*?)(?:[\s-]+v?\d.*)?\s*$`)
 	xmlComment   = regexp.MustCompile(`(?s)<!--.*?-->`)
 )
 
@@ -47,25 +54,64 @@ var (
 // because the other sources of VersionOf can change without a new installation.
 func StatedVersion(home string) string { return numberInText.FindString(read(home, VersionFile)) }
 
+// read returns the text of a file without a byte order mark. That of a missing file is empty.
 func read(home, name string) string {
-	text, _ := smallfile.Read(filepath.Join(home, name), smallfile.Settings) // a missing file names no version
-	return string(text)
+	text, _ := smallfile.Read(filepath.Join(home, name), smallfile.Settings) // a missing file says nothing
+	return strings.TrimPrefix(string(text), "\uFEFF")
+}
+
+func exists(home, name string) bool {
+	_, err := os.Stat(filepath.Join(home, name))
+	return err == nil
+}
+
+// firstGroup returns what the first group of a pattern matches, or "".
+func firstGroup(pattern *regexp.Regexp, text string) string {
+	if match := pattern.FindStringSubmatch(text); match != nil {
+		return match[1]
+	}
+	return ""
 }
 
 // VersionOf returns the version of the product in a directory. That is StatedVersion, or else the best guess.
 func VersionOf(home string) Version {
-	v := Version{Text: read(home, VersionFile) + read(home, "updates/product.txt")}
-	match := numberInText.FindStringSubmatch(v.Text)
-	if match == nil {
+	v := Version{Text: read(home, VersionFile) + "\n" + read(home, updatesFile)}
+	v.Number = numberInText.FindString(v.Text)
+	if v.Number == "" {
 		settings := xmlComment.ReplaceAllString(read(home, ConfDir(home)+"/carbon.xml"), "")
-		match = numberInXML.FindStringSubmatch(settings)
+		v.Number = firstGroup(numberInXML, settings)
 	}
-	if match == nil {
-		match = numberInName.FindStringSubmatch(filepath.Base(home))
-	}
-
-	if match != nil {
-		v.Number = match[1]
+	if v.Number == "" {
+		v.Number = numberInText.FindString(archiveName.FindString(filepath.Base(home)))
 	}
 	return v
+}
+
+// ProductOf returns the row of the product in a directory. For a product without a row it returns one without a name.
+// The caller must not change its lists.
+func ProductOf(home string) Product {
+	name := firstGroup(productName, read(home, VersionFile))
+	archive := firstGroup(archiveName, read(home, updatesFile))
+	if name == "" && archive == "" {
+		archive = firstGroup(archiveName, filepath.Base(home))
+	}
+	majorText, _, _ := strings.Cut(VersionOf(home).Number, ".")
+	major, _ := strconv.Atoi(majorText) // an unknown version counts as an early one
+
+	// The best evidence comes first.
+	for _, fits := range []func(Product) bool{
+		func(p Product) bool {
+			return major >= p.firstMajor && (p.Name == name || slices.Contains(p.aliases, name))
+		},
+		func(p Product) bool { return major >= p.firstMajor && slices.Contains(p.archives, archive) },
+		func(p Product) bool { return p.ownScript && exists(home, "bin/"+p.Script) },
+	} {
+		if p, ok := lists.Find(products, fits); ok {
+			return p
+		}
+	}
+
+	p := unknown
+	p.ConfDir = ConfDir(home)
+	return p
 }

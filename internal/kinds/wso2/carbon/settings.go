@@ -1,0 +1,105 @@
+package carbon
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Timers say how soon a product writes and loads a changed file.
+type Timers struct {
+	Write time.Duration // between two runs of the thread that writes what was saved through an admin service
+	Poll  time.Duration // from the end of one poll of the deployer to the beginning of the next
+	Pause time.Duration // after each update of a Synapse artifact
+
+	HotDeployment bool // without it, files are loaded only at a start
+}
+
+// StockTimers are those of a product whose settings name none.
+var StockTimers = Timers{Write: 5 * time.Second, Poll: 15 * time.Second, Pause: 2 * time.Second, HotDeployment: true}
+
+// TimersOf returns the timers in the settings of the product in a directory. The product reads them only when it starts.
+func TimersOf(home string) Timers { return ProductOf(home).SettingsIn(home).Timers() }
+
+// Settings are those of one installation. A product with a deployment.toml renders its XML files at each start,
+// so a value in that file comes first.
+type Settings struct {
+	product             Product
+	toml, carbon, axis2 values
+}
+
+// SettingsIn reads the settings of an installation of the product. A file that cannot be read says nothing.
+func (p Product) SettingsIn(home string) Settings {
+	return Settings{
+		product: p,
+		toml:    tomlValues(read(home, p.ConfDir+"/deployment.toml")),
+		carbon:  xmlValues(read(home, p.ConfDir+"/carbon.xml")),
+		axis2:   xmlValues(read(home, p.ConfDir+"/axis2/axis2.xml")),
+	}
+}
+
+// Timers returns the timers. deployment.toml has no keys of their own for them.
+func (s Settings) Timers() Timers {
+	t := StockTimers
+	if n, ok := firstNumber(s.carbon["MediationConfig/WorkerInterval"]); ok && n > 0 {
+		t.Write = time.Duration(n) * time.Millisecond
+	}
+	if n, ok := firstNumber(s.carbon["Axis2Config/DeploymentUpdateInterval"]); ok && n > 0 {
+		t.Poll = time.Duration(n) * time.Second
+	}
+	if n, ok := firstNumber(s.axis2["parameter[hotupdate.timeout]"]); ok {
+		t.Pause = time.Duration(n) * time.Millisecond
+	}
+	t.HotDeployment = s.deploysHot()
+	return t
+}
+
+func (s Settings) deploysHot() bool {
+	value := s.axis2["parameter[hotdeployment]"]
+	if s.product.HotKey != "" && len(s.toml) > 0 {
+		stated := cmp.Or(s.toml[s.product.HotKey], "true")
+		if isPlaceholder := strings.HasPrefix(stated, "$"); !isPlaceholder {
+			value = stated
+		}
+	}
+	return !strings.EqualFold(value, "false")
+}
+
+// Offset returns what the product adds to each port. property is the value of its system property portOffset, or "".
+func (s Settings) Offset(property string) int {
+	if n, ok := firstNumber(property, s.toml["server.offset"], s.carbon["Ports/Offset"]); ok {
+		return n
+	}
+	return s.product.Offset
+}
+
+// Number returns the number of a port without the offset, or 0 if it is unknown.
+func (s Settings) Number(p Port) int {
+	var stated []string
+	for _, key := range p.Keys {
+		stated = append(stated, s.toml[key])
+	}
+	stated = append(stated, s.axis2["transportReceiver["+p.Receiver+"]/parameter[port]"])
+
+	if n, ok := firstNumber(stated...); ok {
+		return n
+	}
+	return p.Stock
+}
+
+// APIsComeFromDatabase reports whether an API Manager was told to keep its APIs out of files.
+func (s Settings) APIsComeFromDatabase() bool {
+	_, ok := s.toml["apim.sync_runtime_artifacts.gateway"]
+	return ok
+}
+
+// firstNumber returns the first text that is a number without a sign, within the range of Java's int.
+func firstNumber(texts ...string) (int, bool) {
+	for _, text := range texts {
+		if n, err := strconv.ParseUint(text, 10, 31); err == nil {
+			return int(n), true
+		}
+	}
+	return 0, false
+}
