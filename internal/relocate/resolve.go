@@ -17,11 +17,13 @@ func Resolve(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		path = abs
 	}
+	notLocal := nonLocalPoints()
+
 	done, rest, links := "/", strings.Split(path, "/"), 0
 	for len(rest) > 0 {
 		next := filepath.Join(done, rest[0])
 		rest = rest[1:]
-		if remote(next) {
+		if notLocal[next] && remote(next) {
 			return filepath.Join(next, filepath.Join(rest...))
 		}
 		target, err := os.Readlink(next)
@@ -51,6 +53,32 @@ func remote(path string) bool {
 	return err == nil && !m.Local() && m.Point != "/"
 }
 
+// nonLocalPoints returns the places at which a path can enter a file system that is not local.
+// It lets Resolve read the mount table once, and not for each part of a path.
+func nonLocalPoints() map[string]bool {
+	points := map[string]bool{}
+	for _, m := range mountTable() {
+		if !m.Local() {
+			points[m.Point] = true
+		}
+	}
+	return points
+}
+
+// mountTable returns the mounts that this process sees, or none if it cannot read them.
+func mountTable() (mounts []vfs.Mount) {
+	table, err := os.ReadFile("/proc/self/mountinfo")
+	if err != nil {
+		return nil
+	}
+	for line := range strings.Lines(string(table)) {
+		if m, err := vfs.ParseMount(line); err == nil {
+			mounts = append(mounts, m)
+		}
+	}
+	return mounts
+}
+
 // mountPoint returns where the file system of a resolved path is mounted, or "" if that is unknown.
 func mountPoint(path string) string {
 	m, _ := vfs.MountOf(path)
@@ -72,13 +100,11 @@ func Source(path string) string { return bindSource(Resolve(path)) }
 // bindSource returns another path of the directory that is mounted at a path, or that path if there is none.
 func bindSource(path string) string {
 	at, err := vfs.MountOf(path)
-	table, readErr := os.ReadFile("/proc/self/mountinfo")
-	if err != nil || readErr != nil || at.Point != path {
+	if err != nil || at.Point != path {
 		return path
 	}
-	for line := range strings.Lines(string(table)) {
-		m, err := vfs.ParseMount(line)
-		if err != nil || m.Point == path || m.Major != at.Major || m.Minor != at.Minor {
+	for _, m := range mountTable() {
+		if m.Point == path || m.Major != at.Major || m.Minor != at.Minor {
 			continue
 		}
 		if rel, err := filepath.Rel(m.Root, at.Root); err == nil && filepath.IsLocal(rel) {
