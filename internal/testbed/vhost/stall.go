@@ -18,24 +18,35 @@ const stallTimeout = time.Minute
 func watchClock(test string, ticks *atomic.Int64) (stop func()) {
 	ended := make(chan struct{})
 	go func() {
-		for still := time.Duration(0); still < stallTimeout; {
-			before := waitedForProcessor()
-			select {
-			case <-ended:
-				return
-			case <-time.After(time.Second):
-			}
-
-			starved := max(0, waitedForProcessor()-before)    // a thread that ends takes its share along
-			still += max(time.Second-starved, time.Second/10) // an endless loop on a busy machine must end, too
-			if ticks.Swap(0) > 0 {
-				still = 0
-			}
+		if awaitStall(ended, ticks) {
+			panic(fmt.Sprintf("%s: these goroutines stop the virtual clock; a mutex whose holder waits must be a longlock.Mutex\n\n%s",
+				test, busyGoroutines()))
 		}
-		panic(fmt.Sprintf("%s: these goroutines stop the virtual clock; a mutex whose holder waits must be a longlock.Mutex\n\n%s",
-			test, busyGoroutines()))
 	}()
 	return func() { close(ended) }
+}
+
+// awaitStall reports whether the clock has stood still for stallTimeout before the test has ended.
+// It asks the kernel only after a second without a tick, because that costs much on a busy machine.
+func awaitStall(ended <-chan struct{}, ticks *atomic.Int64) bool {
+	var still, waitedBefore time.Duration
+	for still < stallTimeout {
+		select {
+		case <-ended:
+			return false
+		case <-time.After(time.Second):
+		}
+		if ticks.Swap(0) > 0 {
+			still = 0
+			continue
+		}
+
+		waited := waitedForProcessor()
+		starved := max(0, waited-waitedBefore)            // a thread that ends takes its share along
+		still += max(time.Second-starved, time.Second/10) // an endless loop on a busy machine must end, too
+		waitedBefore = waited
+	}
+	return true
 }
 
 // waitedForProcessor returns how long the threads of this process were ready and did not run, or 0 if the kernel does not say.
