@@ -29,7 +29,7 @@ export WAITING ?= 4
 
 .PHONY: build packages image image-nginx demo docs screenshots proto tools clean bench bench-smoke bench-nfs
 .PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-apim test-kubernetes cover
-.PHONY: fuzz soak soak-steps soak-sim soak-virtual soak-fuzz soak-churn soak-procs soak-tree
+.PHONY: replay fuzz soak soak-steps soak-sim soak-virtual soak-fuzz soak-churn soak-procs soak-tree
 .PHONY: check tidy fmt vet staticcheck golangci lint test-names actionlint apidiff proto-check vuln reproducible
 
 build: ## one static binary: bin/gatesync
@@ -97,6 +97,9 @@ test-apim: ## the WSO2 guide and refused changes on a real API Manager; as root,
 test-kubernetes: ## the files for Kubernetes and Compose, against a real API server; the error says what to install
 	tools/kubecheck
 
+replay: ## a seed of the virtual cluster, always the same way; SEED=number or SCRIPT=file, and more in docs/design/virtual.md
+	@tools/runreplay
+
 FUZZTIME    ?= 10s
 fuzz: ## all fuzz targets, FUZZTIME=10s each; FUZZ=regexp chooses
 	@tools/fuzz $(FUZZTIME) '$(FUZZ)' $(TESTFLAGS)
@@ -114,7 +117,9 @@ soak-sim: ## simulated clusters; SEEDS=number, FROM=first seed
 	go test -count=1 -timeout 0 ./integration/sim -run Simulated -from $(or $(FROM),1) -seeds $(or $(SEEDS),10000) -most 10
 
 soak-virtual: ## real daemons on virtual time; SEEDS=number, FROM=first seed
-	GOGC=400 go test -v -count=1 -timeout 0 ./integration/virtual -run Seeds -from $(or $(FROM),1) -seeds $(or $(SEEDS),500) $(TESTFLAGS)
+	go -C tools build -o $(CURDIR)/bin/replay ./replay
+	GOGC=400 bin/replay -or-ordinary test -v -vet=off -count=1 -timeout 0 -parallel $$(nproc) ./integration/virtual -run Seeds \
+	  -from $(or $(FROM),1) -seeds $(or $(SEEDS),500) -report $(TESTFLAGS)
 
 soak-churn: ## 100 replacements of machines under constant writes
 	GATESYNC_LONG=1 go test -v -count=1 -timeout 0 -run 'Unattended_Churn$$' $(TESTFLAGS) ./integration
@@ -151,16 +156,19 @@ fmt:
 vet:
 	go vet ./...
 	go vet -tags gatesync_nextformat ./raftstore/...
+	go vet -tags replay ./internal/testbed/vhost
 	go -C tools vet ./...
 
 staticcheck: tools
 	$(TOOLS)/staticcheck ./...
 	$(TOOLS)/staticcheck -tags gatesync_nextformat ./raftstore/...
+	$(TOOLS)/staticcheck -tags replay ./internal/testbed/vhost
 	cd tools && $(TOOLS)/staticcheck ./...
 
 golangci: $(GOLANGCI) ## dropped errors, error wrapping and long lines, in the code that is newer than the baseline in .golangci.yml
 	$(GOLANGCI) run ./...
 	$(GOLANGCI) run --build-tags gatesync_nextformat ./raftstore/...
+	$(GOLANGCI) run --build-tags replay ./internal/testbed/vhost
 	cd tools && $(GOLANGCI) run ./...
 
 lint: ## the house rules: layers, doc.go, length of files

@@ -1,6 +1,7 @@
 package virtual
 
 import (
+	"os"
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/platform"
@@ -9,4 +10,7 @@ import (
 func TestMain(m *testing.M) {
 	platform.SecretRounds = 1 // the real cost takes a third of a seed's processor time, and no virtual time
 	m.Run()
+	if *wantReport {
+		finished.print(os.Stdout)
+	}
 }

@@ -29,7 +29,7 @@ type Machine struct {
 // NewMachine adds a machine with an empty disk.
 func (w *World) NewMachine(name string) *Machine {
 	m := &Machine{
-		Name: name, Dir: filepath.Join(w.dir, name), Proc: filepath.Join(w.dir, name+".proc"),
+		Name: name, Dir: filepath.Join(w.stage.disks, name), Proc: filepath.Join(w.stage.disks, name+".proc"),
 		w: w, tasks: map[*Task]struct{}{}, listeners: map[string]*listener{}, programs: map[string]func(*Job) int{},
 	}
 	w.check(os.Mkdir(m.Dir, 0o755))

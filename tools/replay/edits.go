@@ -1,0 +1,93 @@
+package main
+
+import "slices"
+
+// edit replaces the matches of a pattern in a file of Go's source. The number of matches must be as expected,
+// so a Go that looks otherwise is refused. No edit adds a line before the end, so stack traces keep their line numbers.
+type edit struct {
+	file    string // below GOROOT/src
+	pattern string
+	with    string
+	count   int
+}
+
+// atStart makes some code the first statement of a function.
+func atStart(file, function, code string) edit {
+	return edit{file, `(?m)^func ` + function + `\(.*\{$`, "$0 " + code + ";", 1}
+}
+
+// declare lets a package call a function that _runtime provides under that name.
+func declare(file, function, signature string) edit {
+	return edit{file, `\z`, "\n//go:linkname " + function + "\n//go:noescape\nfunc " + function + signature + "\n", 1}
+}
+
+func allEdits() []edit {
+	return slices.Concat(schedulerEdits(), randomEdits(), mapEdits(), fileEdits())
+}
+
+// schedulerEdits call _runtime/turns.go.
+func schedulerEdits() []edit {
+	const scheduler = "runtime/proc.go"
+	return []edit{
+		atStart(scheduler, "schedule", "replayPass()"),
+		atStart(scheduler, "runqput", "if replayKeeps(gp) { return }"),
+		atStart(scheduler, "gosched_m", "replayYield(gp)"),
+		atStart("runtime/mgc.go", "GC", "replay.collecting++; defer func() { replay.collecting-- }()"),
+		{"runtime/coro.go", `gogo\(&gnext\.sched\)`, "replayFollow(gnext); $0", 1},
+
+		// A goroutine that is locked to its thread ends without a call of schedule.
+		{scheduler, `gogo\(&mp\.g0\.sched\)`, "replayPass(); $0", 1},
+		// The state of a replay has no lock, so there is one processor.
+		{scheduler, `if procresize\(procs\)`, "procs, sched.customGOMAXPROCS = 1, true; $0", 1},
+		// These semaphores wait for another goroutine, unlike those of the runtime itself.
+		{"runtime/sema.go", `(func (?:poll|sync)_runtime_Semacquire\(.*\n.*)waitReasonSemacquire`, "${1}waitReasonSyncMutexLock", 2},
+		atStart("runtime/sema.go", "internal_sync_nanotime", "return replayMutexClock()"),
+		// The collector runs at any time. So it must neither empty a sync.Pool, nor interrupt the removal of stopped timers.
+		{"runtime/mgc.go", `if poolcleanup != nil`, "$0 && false", 1},
+		{"runtime/time.go", `if gp\.preemptStop`, "$0 && false", 1},
+	}
+}
+
+// randomEdits call _runtime/random.go.
+func randomEdits() []edit {
+	edits := []edit{
+		{"runtime/select.go", `cheaprandn\(`, "replaySelect(", 1},
+		{"runtime/time.go", `cheaprand\(\)`, "replayTimerTie()", 1},
+		atStart("runtime/rand.go", "rand", "if true { return replayAmbient() }"),
+		{"runtime/alg.go", `bootstrapRand\(\)`, "replayMix(uint64(i) + 1)", 2},
+	}
+	for _, file := range []string{"math/rand/rand.go", "math/rand/v2/rand.go", "os/tempfile.go"} {
+		edits = append(edits, edit{file, `(?m) runtime\.rand$`, " runtime.replayNumber", 1})
+	}
+	return edits
+}
+
+// mapEdits call _runtime/pointers.go.
+func mapEdits() []edit {
+	const dir = "internal/runtime/maps/"
+	hashes := func(file string, count int) edit {
+		return edit{dir + file, `typ\.Hasher\(`, "replayHash(typ, ", count}
+	}
+	return []edit{
+		declare(dir+"runtime.go", "replayHash", "(typ *abi.MapType, key unsafe.Pointer, seed uintptr) uintptr"),
+		hashes("map.go", 5),
+		hashes("runtime.go", 3),
+		hashes("runtime_fast64.go", 4),
+		hashes("table.go", 4),
+	}
+}
+
+// fileEdits call _runtime/calls.go.
+func fileEdits() []edit {
+	const calls = "syscall/syscall_linux.go"
+	return []edit{
+		declare(calls, "replayBefore", "(trap, a3 uintptr)"),
+		declare(calls, "replayAfter", "(trap, a2, a3, a5, errno uintptr)"),
+		{calls, `(?m)^func Syscall6?\(.*\{$`, "$0 replayBefore(trap, a3);", 2},
+		{calls, `a3, 0, 0, 0\)\n\truntime_exitsyscall\(\)`, "$0; replayAfter(trap, a2, a3, 0, uintptr(err))", 1},
+		{calls, `a5, a6\)\n\truntime_exitsyscall\(\)`, "$0; replayAfter(trap, a2, a3, a5, uintptr(err))", 1},
+
+		// The path of the program is in the hooks, and must not depend on where the test was built. vhost.Replay sets it.
+		atStart("os/executable.go", "Executable", `if path := Getenv("GATESYNC_REPLAY_PROGRAM"); path != "" { return path, nil }`),
+	}
+}
