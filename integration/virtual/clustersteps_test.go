@@ -31,6 +31,8 @@ func clusterVerbs() map[string]verb {
 		"heal":     {"", func(s *session, _ []string) error { s.heal(); return nil }},
 		"await":    {"", func(s *session, _ []string) error { s.awaitUsers(); return nil }},
 		"settle":   {"", (*session).settle},
+		"excused":  {"NAME", (*session).excused},
+		"objects":  {"TEXT", (*session).objects},
 	}
 }
 
@@ -129,6 +131,9 @@ func (s *session) setLinks(ends []string, l vhost.Link, bothWays bool) error {
 			}
 			if s.SetLink(a.Machine, b.Machine, l); bothWays {
 				s.SetLink(b.Machine, a.Machine, l)
+			}
+			if fault == badLink {
+				s.oracle.part(a, b)
 			}
 			if len(ends) > 1 {
 				s.oracle.begin(b, fault)

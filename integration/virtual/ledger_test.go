@@ -16,13 +16,19 @@ type write struct {
 	at                  time.Time
 	byProgram           bool
 	published           bool
+	committed           bool      // by a command that has not waited for the gateways
+	byGateway           bool      // it was saved through the Publisher
 	beforeJoin          bool      // its machine was new, and has not been ready
 	replaced            *write    // what an edit has found on its disk, or nil
 	acknowledged        time.Time // when a command exited with 0 for it, or zero
 	spread              bool      // another node has had it
 	spreadAt            time.Time // when that was first seen
 	lastSeen            time.Time // on any disk
-	excused             bool      // it may be lost, because of a documented limit or because that was reported
+	mayBeLost           excuse    // that an event has given it, or ""; excusesLoss has the last word
+	impliedBy           excuse    // if no user has written it, but a restore or a command may act like this write
+	lostDisk            bool      // its node has lost the part of the disk that had it
+	gone                bool      // the last tree that had it is lost, or the log or the saved copies that may have had it
+	reported            bool      // some node lacks it, and the oracle has said so
 	reloaded            bool      // by its user
 	loadedAt            time.Time // first, by some nginx
 	untried             bool      // its user has asked for a release without a trial
@@ -45,8 +51,19 @@ func (w *write) isHarmful() bool {
 	return strings.Contains(w.text, vcluster.Harmful) || breaksSites(w.text)
 }
 
+// isInnocent reports whether a write must end up on all gateways, although no command has promised that.
+func (w *write) isInnocent() bool {
+	accepted := !w.published || w.committed || !w.loadedAt.IsZero()
+	return w.node != nil && w.impliedBy == "" && accepted && !w.isBad()
+}
+
+// isInDoubt reports whether a node may lack a write for now. The oracle judges it when the cluster has settled.
+func (w *write) isInDoubt() bool { return w.mayBeLost != "" || w.impliedBy != "" || w.reported }
+
+func (w *write) isAtOrBelow(path string) bool { return strings.HasPrefix(w.file+"/", path+"/") }
+
 func (w *write) promisedBy(t time.Time) bool {
-	return !w.excused && !w.acknowledged.IsZero() && !w.acknowledged.After(t)
+	return !w.isInDoubt() && !w.acknowledged.IsZero() && !w.acknowledged.After(t)
 }
 
 // precedes reports whether w is certainly older than later. Of two concurrent writes, either may win.

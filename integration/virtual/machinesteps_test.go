@@ -17,6 +17,7 @@ func machineVerbs() map[string]verb {
 	return map[string]verb{
 		"off":       plain((*play).powerOff),
 		"on":        plain((*play).boot),
+		"rescue":    plain((*play).rescue),
 		"reboot":    plain((*play).reboot),
 		"freeze":    plain(func(p *play, n *vcluster.Node) { p.oracle.begin(n, frozen); n.Machine.Freeze(true) }),
 		"thaw":      plain((*play).thaw),
@@ -57,6 +58,14 @@ func (p *play) boot(n *vcluster.Node) {
 	p.oracle.end(n, noPower, noDaemon, noGateway)
 }
 
+// rescue switches a machine on, and starts neither its gateway nor its daemon.
+func (p *play) rescue(n *vcluster.Node) {
+	p.oracle.begin(n, noDaemon)
+	p.oracle.begin(n, noGateway)
+	n.PowerOn()
+	p.oracle.end(n, noPower)
+}
+
 // reboot shuts the machine down cleanly.
 func (p *play) reboot(n *vcluster.Node) {
 	p.stopDaemon(n)
@@ -72,8 +81,9 @@ func (p *play) stopDaemon(n *vcluster.Node) {
 
 func (p *play) rebuild(n *vcluster.Node) {
 	p.powerOff(n)
+	before := n.Files()
 	n.Rebuild()
-	p.oracle.lostDisk(n, rebuilt)
+	p.oracle.rebuilt(n, before)
 }
 
 // reinstall removes the gateway, and unpacks it again after some time. It does not start it.
@@ -89,7 +99,9 @@ func (s *session) reinstall(args []string) error {
 	s.oracle.uninstalled(s.node)
 	s.oracle.begin(s.node, noDirectory)
 	defer s.oracle.end(s.node, noDirectory)
+	before := s.node.Files()
 	s.node.Uninstall()
+	s.oracle.lostTrees(s.node, before)
 	time.Sleep(gap)
 	s.node.Install(strings.Join(args[1:], ""))
 	s.oracle.uninstalled(s.node)

@@ -18,6 +18,7 @@ type rule string
 const (
 	ruleRuns      rule = "a write with exit code 0 runs"
 	ruleKept      rule = "a write with exit code 0 is kept"
+	ruleSaved     rule = "an excused edit is in the history or in a saved copy"
 	ruleApprove   rule = "approve reports what it has done"
 	ruleOneHolder rule = "a lock has one holder"
 	ruleLockFree  rule = "a lock becomes free"
@@ -100,7 +101,7 @@ type oracle struct {
 	anyReady       time.Time                    // when a gateway was last ready
 	backendOutages map[int]span                 // the last one of each port
 	violations     []violation
-	counts         map[string]int // of judgements, and of the limits that have excused something
+	counts         map[string]int // of judgements, and of the excuses that were used
 	stopped        bool
 }
 
@@ -110,11 +111,15 @@ type machine struct {
 	spans      []span             // of all faults since the cluster settled
 	suffered   map[fact]time.Time // when each fault or event has last ended, since the cluster settled
 	readySince time.Time          // zero while it is not ready
+	lastReady  time.Time          // when it last answered 200
+	rejoin     span               // from a restore of its log or the recovery of another node, until it is ready in the cluster
+	parted     span               // the last time with a bad link to a member
 	harmedAt   time.Time          // when its gateway was last seen with a bad file
 	files      vcluster.Files     // at the last look
 	backup     vcluster.Files     // after the last restore of its trees
 	edits      []*write           // that no command has reported on
 	joins      bool               // it is new, and has not been ready
+	approves   bool               // a user has run `approve` on it
 	jobs       int                // that run under the lock
 }
 
@@ -123,6 +128,11 @@ type span struct {
 	fault      fact
 	begin, end time.Time
 }
+
+func (s span) lasts() bool { return !s.begin.IsZero() && s.end.IsZero() }
+
+// lastedUntil reports whether a span has begun, and had not ended before some time.
+func (s span) lastedUntil(t time.Time) bool { return s.lasts() || !s.end.IsZero() && !s.end.Before(t) }
 
 func newOracle(c *vcluster.Cluster) *oracle {
 	return &oracle{
@@ -195,10 +205,24 @@ func (o *oracle) end(n *vcluster.Node, faults ...fact) {
 		}
 	}
 
+	if m := o.of(n); m.parted.lasts() && slices.Contains(faults, badLink) {
+		m.parted.end = time.Now()
+	}
 	for i, s := range o.of(n).spans {
 		if s.end.IsZero() && slices.Contains(faults, s.fault) {
 			o.of(n).spans[i].end = time.Now()
 		}
+	}
+}
+
+// part notes a bad link between two nodes.
+func (o *oracle) part(a, b *vcluster.Node) {
+	defer o.lock()()
+	if b.Role != vcluster.Observer {
+		o.of(a).parted = span{begin: time.Now()}
+	}
+	if a.Role != vcluster.Observer {
+		o.of(b).parted = span{begin: time.Now()}
 	}
 }
 
@@ -226,7 +250,7 @@ func (o *oracle) report(r rule, what string, more ...fact) {
 func (o *oracle) reportLack(r rule, n *vcluster.Node, lacking []*write) {
 	var reported [][]fact
 	for _, w := range lacking {
-		w.excused = true
+		w.reported = true
 		if facts := o.factsOf(w); !slices.ContainsFunc(reported, func(f []fact) bool { return slices.Equal(f, facts) }) {
 			reported = append(reported, facts)
 			o.report(r, fmt.Sprintf("%s lacks %s", n.Name, w), facts...)

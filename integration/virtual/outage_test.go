@@ -78,10 +78,11 @@ func approvalOf(files string) string {
 func (o *oracle) approving(n *vcluster.Node, named []string) {
 	files := n.Files()
 	defer o.lock()()
+	o.of(n).approves = true
 	for _, file := range named {
 		deletions := o.ledger.where(func(w *write) bool { return w.file == file && w.content == "" && w.node == n })
 		if o.facts[restoredTrees] && files[file] == "" && len(deletions) == 0 {
-			o.ledger.add(&write{node: n, file: file, excused: true}) // the command may fail
+			o.ledger.add(&write{node: n, file: file, impliedBy: exemptApprovedDeletion}) // the command may fail
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -30,7 +31,7 @@ func (o *oracle) watch() (stop func()) {
 	var looking sync.WaitGroup
 	looking.Go(func() {
 		for wait.For(ctx, lookInterval) == nil {
-			for _, n := range o.c.Gateways() {
+			for _, n := range o.c.Nodes() {
 				o.look(n, n.Ready())
 			}
 			o.checkAvailable()
@@ -44,8 +45,9 @@ func (o *oracle) look(n *vcluster.Node, ready bool) {
 	defer o.lockDisk(n)()
 	defer o.lock()()
 	m, now, files := o.of(n), time.Now(), n.Files()
-	if !ready {
-		m.readySince = time.Time{}
+	o.noteAnswer(n, ready)
+	if n.Gateway == nil {
+		return
 	}
 	for _, w := range o.ledger.where(func(w *write) bool { return files[w.file] == w.content }) {
 		w.lastSeen = now
@@ -66,13 +68,27 @@ func (o *oracle) look(n *vcluster.Node, ready bool) {
 	if m.files = files; !ready {
 		return
 	}
-	if o.anyReady, m.joins = now, false; m.readySince.IsZero() {
-		m.readySince = now
-	}
+	o.anyReady = now
 	o.counts["ready answers"]++
 	o.checkInstalled(n, files)
 	if behind := o.ledger.lacking(files, now.Add(-maxLag)); len(behind) > 0 && !o.excusesLag(n) && !o.excusesBackup(n, behind) {
 		o.reportLack(ruleCurrent, n, behind)
+	}
+}
+
+// noteAnswer notes whether a node is ready. That ends the excuses of a node that has joined or has had an old log.
+func (o *oracle) noteAnswer(n *vcluster.Node, ready bool) {
+	m, now := o.of(n), time.Now()
+	if !ready || n.IsOff() {
+		m.readySince = time.Time{}
+		return
+	}
+
+	m.readySince = cmp.Or(m.readySince, now)
+	m.lastReady = now
+	m.joins = false
+	if m.rejoin.lasts() && !o.mayBeReadyApart(n) {
+		m.rejoin.end = now
 	}
 }
 
@@ -81,18 +97,28 @@ func (o *oracle) checkInstalled(n *vcluster.Node, files vcluster.Files) {
 	if !o.facts[reinstalled] || o.c.Kind() != vcluster.WSO2 {
 		return
 	}
-	if has := files[vcluster.VersionFile]; has != contentOf(vcluster.VersionFile, n.Gateway.Version()) && !o.facts[approval] {
+	has := files[vcluster.VersionFile]
+	if has != contentOf(vcluster.VersionFile, n.Gateway.Version()) && !o.excuse(exemptApprovedStock, o.isApprovedStock(has)) {
 		o.report(ruleVersion, fmt.Sprintf("%s runs %s with %q", n.Name, n.Gateway.Version(), has))
 	}
 	if serves := n.Gateway.Serves(); serves != nil && o.of(n).had(time.Time{}, reinstalled) {
-		o.reportLack(ruleCurrent, n, o.ledger.where(func(w *write) bool { return w.node == nil && !w.excused && !o.ledger.shows(serves, w) }))
+		o.reportLack(ruleCurrent, n, o.ledger.where(func(w *write) bool {
+			return w.node == nil && !w.isInDoubt() && !o.ledger.shows(serves, w)
+		}))
 	}
+}
+
+// isApprovedStock reports whether some content is the stock file of a gateway on which a user has run `approve`.
+func (o *oracle) isApprovedStock(content string) bool {
+	return slices.ContainsFunc(o.c.Gateways(), func(n *vcluster.Node) bool {
+		return o.of(n).approves && content == contentOf(vcluster.VersionFile, n.Gateway.Version())
+	})
 }
 
 func (o *oracle) checkAvailable() {
 	defer o.lock()()
-	failed := o.troubled(time.Time{})
-	if len(failed) <= 1 && len(o.c.Gateways()) > 1 && !o.anyReady.IsZero() && time.Since(o.anyReady) > maxOutage {
+	isOutage := len(o.c.Gateways()) > 1 && !o.anyReady.IsZero() && time.Since(o.anyReady) > maxOutage
+	if isOutage && !o.excuse(exemptTwoFailures, o.failedMachines(o.anyReady) > 1) {
 		o.anyReady = time.Time{}
 		o.report(ruleAvailable, "no gateway answers 200")
 	}
@@ -121,7 +147,10 @@ func (o *oracle) edited(w *write, replaced string) {
 	o.record(w)
 	m := o.of(w.node)
 	stillHeld := w.replaced != nil && w.replaced.beforeJoin && !w.replaced.spread && w.replaced.acknowledged.IsZero()
-	w.beforeJoin, w.excused = m.joins || stillHeld, o.excusesRemoval(w)
+	w.beforeJoin = m.joins || stillHeld
+	if o.isUnseenRemoval(w) {
+		w.mayBeLost = limitUnseen
+	}
 	if !w.byProgram {
 		m.edits = append(slices.DeleteFunc(m.edits, func(e *write) bool { return e.file == w.file }), w)
 	}
@@ -130,6 +159,12 @@ func (o *oracle) edited(w *write, replaced string) {
 func (o *oracle) published(w *write) {
 	defer o.lock()()
 	o.record(w)
+}
+
+// committed notes that a command has committed a write, and has not waited for the gateways.
+func (o *oracle) committed(w *write) {
+	defer o.lock()()
+	w.committed = true
 }
 
 // takeEdits returns a node's last edits, once.
@@ -151,12 +186,28 @@ func (o *oracle) awaitedEdits(n *vcluster.Node, paths []string) func(output stri
 				return !slices.Contains(paths, w.file)
 			}
 			_, path, _ := strings.Cut(w.file, "/")
-			gone, mentioned := files[w.file] != w.content, strings.Contains(output, path)
+			gone, mentioned := files[w.file] != w.content, mentions(output, path)
 			followed := len(o.ledger.where(func(v *write) bool { return v.node == n && v.at.After(w.at) && !v.isBad() && !v.byProgram })) > 0
 			mustFail := strings.Contains(output, path+" was taken back") && !followed
-			return gone && o.ledger.conflicts(w) || mentioned && !mustFail && (gone || o.excuse(limitJoiner, w.beforeJoin))
+			mayBeMentioned := !mustFail && (gone || w.beforeJoin)
+			return o.excuse(limitMentioned, mentioned && mayBeMentioned) || o.excuse(exemptEarlierConflict, gone && o.ledger.conflicts(w))
 		})
 	}
+}
+
+// mentions reports whether some output names a path, and not just a longer word that contains it.
+func mentions(output, path string) bool {
+	return regexp.MustCompile(`(^|[^\w.-])` + regexp.QuoteMeta(path) + `($|[^\w-])`).MatchString(output)
+}
+
+// excusesSave reports whether `wait` does not vouch for a call of the Publisher, although it has exited with 0.
+// A gateway that stops loses what it has not written. An edit that a join has replaced is only mentioned.
+func (o *oracle) excusesSave(w *write, gatewaySurvived, saidReplaced bool) bool {
+	defer o.lock()()
+	if saidReplaced {
+		allowLoss(limitJoiner, []*write{w})
+	}
+	return o.excuse(limitMentioned, saidReplaced) || o.excuse(exemptUnsaved, !gatewaySurvived)
 }
 
 // acknowledge notes that a command has exited with 0 for some writes. Those of the gateways that were live meanwhile must run them.
@@ -169,14 +220,21 @@ func (o *oracle) acknowledge(writes []*write, begun time.Time, gateways []*vclus
 	o.counts["acknowledged commands"]++
 	for _, w := range writes {
 		w.acknowledged = time.Now()
-		w.excused = w.excused || o.excusesFork(author, begun)
 	}
+	if limit := o.forkOf(author, begun); o.excuse(limit, limit != "") {
+		allowLoss(limit, writes)
+	}
+
 	for _, n := range gateways {
-		if serves := n.Gateway.Serves(); serves != nil && (n == author || o.wasLive(n, author, begun)) {
-			o.reportLack(ruleRuns, n, slices.DeleteFunc(slices.Clone(writes), func(w *write) bool {
-				return w.excused || o.ledger.shows(serves, w) || o.ledger.spoiled(w, n)
-			}))
+		serves := n.Gateway.Serves()
+		if serves == nil {
+			continue
 		}
+		isLive := n == author || o.wasLive(n, author, begun)
+		o.reportLack(ruleRuns, n, slices.DeleteFunc(slices.Clone(writes), func(w *write) bool {
+			return w.isInDoubt() || o.ledger.shows(serves, w) ||
+				o.excuse(exemptNotLive, !isLive) || o.excuse(exemptSpoiled, o.ledger.spoiled(w, n))
+		}))
 	}
 }
 
@@ -238,16 +296,13 @@ func (o *oracle) settled() {
 	defer o.lock()()
 	first, now := o.c.Gateways()[0], time.Now()
 	files := first.Files()
-	o.reportLack(ruleKept, first, o.ledger.lacking(files, now))
-	o.reportLack(ruleInnocent, first, o.ledger.where(func(w *write) bool {
-		return o.isInnocent(w) && !o.ledger.shows(files, w) && !o.excusesLoss(w)
-	}))
+	o.judgeLosses(first, files)
 	for file := range files {
 		o.ledger.versions(file)
 	}
 	delete(o.ledger, vcluster.VersionFile) // see checkInstalled
 	for file, versions := range o.ledger {
-		if len(versions) > 1 || versions[0].excused || versions[0].content != files[file] {
+		if len(versions) > 1 || versions[0].isInDoubt() || versions[0].content != files[file] {
 			o.ledger[file] = []*write{agreedVersion(file, files[file], now)}
 		}
 	}
@@ -255,7 +310,8 @@ func (o *oracle) settled() {
 	clear(o.machines)
 	members := 0
 	for _, n := range o.c.Nodes() {
-		if o.of(n).readySince = now; n.Role == vcluster.Observer {
+		o.of(n).readySince, o.of(n).lastReady = now, now
+		if n.Role == vcluster.Observer {
 			o.facts[withObserver] = true
 		} else {
 			members++

@@ -146,11 +146,12 @@ func runScript(t *testing.T, script string) (o outcome) {
 		p.job, p.deployJob = c.Install("job", p.runJob), c.Install("deploy-job", p.runJob)
 		stop := p.oracle.watch()
 		for _, l := range lines {
-			if p.start(l); p.oracle.gaveUp() {
-				break
-			}
+			p.start(l)
 		}
 		p.awaitUsers()
+		if p.oracle.hasOpenExcuses() {
+			p.start(line{number: lines[len(lines)-1].number + 1, steps: [][]string{{"settle"}}})
+		}
 		stop()
 		o = outcome{p.oracle.violations, p.oracle.counts, c.Timeline, c.Timeline.Elapsed()}
 	})
@@ -208,7 +209,7 @@ func (s *session) run(l line) {
 		source += " " + s.node.Name
 	}
 	for _, step := range l.steps {
-		if s.oracle.gaveUp() {
+		if s.oracle.gaveUp() && step[0] != "objects" {
 			return
 		}
 		if l.background && s.node != nil && !s.awaitThaw() {

@@ -92,15 +92,25 @@ func TestEachLimitIsDocumented(t *testing.T) {
 			manual = append(manual, strings.Fields(readFile(t, page))...)
 		}
 	}
-	limits := regexp.MustCompile(` limit = "(.*)"`).FindAllStringSubmatch(readFile(t, "limits_test.go"), -1)
-	if len(limits) == 0 {
-		t.Fatal("no limit was found")
-	}
-	for _, l := range limits {
-		if !strings.Contains(strings.Join(manual, " "), l[1]) {
-			t.Errorf("the manual does not say %q, so the oracle may not accept it", l[1])
+	for _, name := range declaredExcuses(t, "limit") {
+		sentence := limitSentences()[name]
+		if sentence == "" || !strings.Contains(strings.Join(manual, " "), sentence) {
+			t.Errorf("the manual does not say %q, so the oracle may not accept the limit %s", sentence, name)
 		}
 	}
+}
+
+// declaredExcuses returns the excuses whose constants begin with a prefix.
+func declaredExcuses(t *testing.T, prefix string) (names []excuse) {
+	t.Helper()
+	declaration := regexp.MustCompile(`\t` + prefix + `\w+ +excuse = "(.*)"`)
+	for _, match := range declaration.FindAllStringSubmatch(readFile(t, "excuses_test.go"), -1) {
+		names = append(names, excuse(match[1]))
+	}
+	if len(names) == 0 {
+		t.Fatalf("no excuse begins with %q", prefix)
+	}
+	return names
 }
 
 func readFile(t *testing.T, path string) string {

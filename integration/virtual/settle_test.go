@@ -162,7 +162,7 @@ func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
 	for _, w := range o.ledger.where(func(w *write) bool { return w.node == n && !w.published && files[w.file] == w.content }) {
 		key, certificate := strings.TrimSuffix(w.file, ".crt")+".key", strings.TrimSuffix(w.file, ".key")+".crt"
 		switch {
-		case w.released, !w.acknowledged.IsZero() || w.excused && restore:
+		case w.released, !w.acknowledged.IsZero() || w.isInDoubt() && restore:
 		case w.beforeJoin:
 			restore = true
 		case w.isTypo(), o.excuse(limitStartedBad, w.isBad() && !w.spread && o.startedWithHarm(n, files)):

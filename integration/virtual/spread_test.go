@@ -55,8 +55,16 @@ func (o *oracle) replaced(w *write, serving []*vcluster.Node) int {
 	interrupted := lists.Count(serving, func(n *vcluster.Node) bool {
 		return o.of(n).had(w.loadedAt.Add(-firstProbeTime), disabling()...) || o.failsByHeldFile(n, w)
 	})
-	newTrials := len(o.c.Timeline.Times(w.at, saidMoved)) + len(o.c.Timeline.Times(w.at, saidOffered))
-	return min(interrupted, newTrials)
+	return min(interrupted, o.newTrials(w.at))
+}
+
+// newTrials counts the trials that have moved or were offered again since some time. An offer that moves at once is one trial.
+func (o *oracle) newTrials(since time.Time) int {
+	moves := o.c.Timeline.Times(since, saidMoved)
+	stayed := lists.Count(o.c.Timeline.Times(since, saidOffered), func(offer time.Time) bool {
+		return !slices.ContainsFunc(moves, func(move time.Time) bool { return move.Sub(offer).Abs() < 100*time.Millisecond })
+	})
+	return len(moves) + stayed
 }
 
 // failsByHeldFile reports whether a gateway was broken before a change, by a file that it has held since it joined.
@@ -76,7 +84,8 @@ func (o *oracle) excusesRelease(w *write) bool {
 		return v.released && sameSite && v.outlasts(w)
 	})) > 0
 
-	return w.untried || o.excuse(limitBackendDown, hadNoBackend || brokenBefore) || o.excuse(limitNoGateway, o.noneCouldTry(w))
+	return o.excuse(exemptUntried, w.untried) || o.excuse(limitBackendDown, hadNoBackend || brokenBefore) ||
+		o.excuse(limitNoGateway, o.noneCouldTry(w))
 }
 
 // noneCouldTry reports whether the author of a change has declared it untried while no gateway ran within its reach.
@@ -115,17 +124,11 @@ func (o *oracle) correction(w *write) []string {
 	return []string{"write", w.file, text}
 }
 
-// isInnocent reports whether a write must end up on all gateways, although no command has promised that.
-func (o *oracle) isInnocent(w *write) bool {
-	accepted := !w.published || !w.loadedAt.IsZero()
-	return w.node != nil && accepted && !w.excused && !w.isBad()
-}
-
 // fellWithAnother reports whether a bad or lost version of its file may have replaced a write.
 func (o *oracle) fellWithAnother(w *write) bool {
 	return slices.ContainsFunc(o.ledger[w.file], func(v *write) bool {
 		cameLater := !v.at.Before(w.at) || v.node != w.node && v.lastSeen.After(w.at) // or was committed later
-		return v != w && v.node != nil && cameLater && (v.isBad() || v.excused || o.lostWithItsNode(v))
+		return v != w && v.node != nil && cameLater && (v.isBad() || v.isInDoubt() || o.lostWithItsNode(v) != "")
 	})
 }
 
@@ -141,10 +144,9 @@ func (o *oracle) lostConflict(edit *write) bool {
 }
 
 // lostToOwnCommit reports whether the cluster has an earlier edit of the same node, which reached no other before a power cut.
-// The later edit must be a saved copy.
 func (o *oracle) lostToOwnCommit(edit *write) bool {
 	winner := o.ledger.find(edit.file, edit.node.Files()[edit.file])
-	if !o.facts[authorFirst] || winner == nil || winner.node != edit.node || !edit.trace.hasCopy {
+	if !o.facts[authorFirst] || winner == nil || winner.node != edit.node || !edit.trace.mayBeUncommitted() {
 		return false
 	}
 
@@ -154,10 +156,10 @@ func (o *oracle) lostToOwnCommit(edit *write) bool {
 	})
 }
 
-// fellWithItsBase reports whether an edit of a harmful version was made out of the cluster's reach, and is a saved copy.
+// fellWithItsBase reports whether an edit of a harmful version was made out of the cluster's reach.
 func (o *oracle) fellWithItsBase(edit *write) bool {
 	hasBadBase := edit.replaced != nil && edit.replaced.isHarmful()
-	return hasBadBase && edit.trace.hasCopy && o.of(edit.node).hadAt(edit.at, noDaemon, badLink)
+	return hasBadBase && edit.trace.mayBeUncommitted() && o.of(edit.node).hadAt(edit.at, noDaemon, badLink)
 }
 
 // fellWithItsBatch reports whether one revision has an edit, a harmful one and at least two more of the same second.

@@ -8,80 +8,157 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/policy/fate"
+	"github.com/gatesync/gatesync/internal/testbed/apim"
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+	"github.com/gatesync/gatesync/manifest"
 )
+
+// This file looks for lost writes as a user does. It runs only commands that read: `log`, `cat` and `conflicts`.
 
 // trace is what a user can find out about a lost write.
 type trace struct {
+	inHistory  bool      // `cat` prints its content for some revision of its file
+	hasCopy    bool      // `conflicts show` prints its content for a saved copy of its file
 	revision   uint64    // the first one of its file since, or 0
-	hasCopy    bool      // its node has saved a copy of its file since
 	offeredAt  time.Time // when its file was offered again after it had been set aside, or zero
 	setAsideAt time.Time // of the last revision of its file, if that sets it aside
 }
 
-// traceLosses finds the trace of each innocent write that a cluster with trials has lost, and of the harmful edits beside those.
+// mayBeUncommitted reports whether the history leaves it open that a write was never committed.
+func (t trace) mayBeUncommitted() bool { return t.hasCopy || !t.inHistory }
+
+// version is what a revision has made of one file.
+type version struct {
+	revision uint64
+	time     time.Time
+	message  string
+	digest   string
+}
+
+// savedCopy is an entry of `gatesync conflicts --json`.
+type savedCopy struct {
+	ID   string `json:"id"`
+	Tree string `json:"tree"`
+	Path string `json:"path"`
+	node *vcluster.Node
+}
+
+// traceLosses finds the trace of each write that a settled cluster has lost, and of the harmful edits beside those.
 func (o *oracle) traceLosses() error {
+	first := o.c.Gateways()[0]
 	unlock := o.lock()
-	files := o.c.Gateways()[0].Files()
-	lost := o.ledger.where(func(w *write) bool {
-		return o.facts[authorFirst] && o.isInnocent(w) && !o.ledger.shows(files, w) && slices.Contains(o.c.Gateways(), w.node)
-	})
+	lost := o.losses(first.Files())
 	harmful := o.ledger.where(func(w *write) bool { return w.isHarmful() && slices.ContainsFunc(lost, w.wasEditedWith) })
 	unlock() // commands take virtual time, which stands still while a goroutine waits for this lock
-
-	if len(lost) > 0 {
-		lost[0].node.Run("log", "--paths", "-n", "60") // for the timeline
+	if len(lost) == 0 {
+		return nil
 	}
+
+	first.Run("log", "--paths", "-n", "60") // for the timeline
+	history, err := readHistory(first)
+	if err != nil {
+		return err
+	}
+	copies, err := readCopies(o.c.Gateways())
+	if err != nil {
+		return err
+	}
+
 	for _, w := range slices.Concat(lost, harmful) {
-		found, err := traceOf(w)
-		if err != nil {
-			return err
+		reader := first
+		if slices.Contains(o.c.Gateways(), w.node) {
+			reader = w.node // it need not fetch the content
 		}
+		found := traceOf(w, history[w.file])
+		found.inHistory = isInHistory(w, history[w.file], reader)
+		found.hasCopy = hasCopy(w, copies)
+
+		unlock := o.lock()
 		w.trace = found
+		unlock()
 	}
 	return nil
 }
 
-func traceOf(w *write) (found trace, err error) {
-	tree, path, _ := strings.Cut(w.file, "/")
-	if found.hasCopy, err = hasCopy(w); err != nil {
-		return trace{}, err
+func traceOf(w *write, newestFirst []version) (found trace) {
+	if len(newestFirst) > 0 && fate.IsSetAside(newestFirst[0].message) {
+		found.setAsideAt = newestFirst[0].time
 	}
-
-	var newestFirst []struct {
-		Revision uint64    `json:"revision"`
-		Time     time.Time `json:"time"`
-		Message  string    `json:"message"`
-	}
-	log := w.node.Ask("log", "--json", "--tree", tree, path).Output
-	if err := json.Unmarshal([]byte(log), &newestFirst); err != nil {
-		return trace{}, fmt.Errorf("read the log of %s: %w: %s", w.file, err, log)
-	}
-
-	if len(newestFirst) > 0 && fate.IsSetAside(newestFirst[0].Message) {
-		found.setAsideAt = newestFirst[0].Time
-	}
-	for _, revision := range newestFirst {
-		if !revision.Time.Before(w.at) {
-			found.revision = revision.Revision
+	for _, v := range newestFirst {
+		if !v.time.Before(w.at) {
+			found.revision = v.revision
 		}
-		if strings.HasSuffix(revision.Message, string(fate.WasSetAside)) && revision.Time.After(w.at) {
-			found.offeredAt = revision.Time
+		if strings.HasSuffix(v.message, string(fate.WasSetAside)) && v.time.After(w.at) {
+			found.offeredAt = v.time
 		}
 	}
-	return found, nil
+	return found
 }
 
-func hasCopy(w *write) (bool, error) {
-	type savedCopy struct {
-		Tree string    `json:"tree"`
-		Path string    `json:"path"`
-		Time time.Time `json:"time"`
+// forms returns the content of a write, and the same as WSO2 writes it back.
+func (w *write) forms() []string { return []string{w.content, apim.Reprint + w.content} }
+
+func isInHistory(w *write, versions []version, reader *vcluster.Node) bool {
+	tree, path, _ := strings.Cut(w.file, "/")
+	for _, content := range w.forms() {
+		digest := manifest.DigestOf([]byte(content)).String()
+		i := slices.IndexFunc(versions, func(v version) bool { return v.digest == digest })
+		if i >= 0 && reader.Ask("cat", "--tree", tree, fmt.Sprint(versions[i].revision, ":", path)).Output == content {
+			return true
+		}
+	}
+	return false
+}
+
+func hasCopy(w *write, copies []savedCopy) bool {
+	return slices.ContainsFunc(copies, func(c savedCopy) bool {
+		return c.Tree+"/"+c.Path == w.file && slices.Contains(w.forms(), c.node.Ask("conflicts", "show", c.ID).Output)
+	})
+}
+
+// readHistory returns the versions of each file, newest first. A deletion has no digest.
+func readHistory(n *vcluster.Node) (map[string][]version, error) {
+	var revisions []struct {
+		Revision uint64    `json:"revision"`
+		Time     time.Time `json:"time"`
+		Tree     string    `json:"tree"`
+		Message  string    `json:"message"`
+		Changes  []struct {
+			Path   string `json:"path"`
+			What   string `json:"what"`
+			Digest string `json:"digest"`
+		} `json:"changes"`
+	}
+	log := n.Ask("log", "--json", "-n", "1000000").Output
+	if err := json.Unmarshal([]byte(log), &revisions); err != nil {
+		return nil, fmt.Errorf("read the log of %s: %w: %s", n.Name, err, log)
 	}
 
-	var copies []savedCopy
-	list := w.node.Ask("conflicts", "--json").Output
-	if err := json.Unmarshal([]byte(list), &copies); err != nil {
-		return false, fmt.Errorf("read the copies of %s: %w: %s", w.node.Name, err, list)
+	history := map[string][]version{}
+	for _, r := range revisions {
+		for _, change := range r.Changes {
+			v := version{revision: r.Revision, time: r.Time, message: r.Message}
+			if change.What != "delete" {
+				v.digest = change.Digest
+			}
+			file := r.Tree + "/" + change.Path
+			history[file] = append(history[file], v)
+		}
 	}
-	return slices.ContainsFunc(copies, func(c savedCopy) bool { return c.Tree+"/"+c.Path == w.file && !c.Time.Before(w.at) }), nil
+	return history, nil
+}
+
+func readCopies(nodes []*vcluster.Node) (all []savedCopy, err error) {
+	for _, n := range nodes {
+		var copies []savedCopy
+		list := n.Ask("conflicts", "--json").Output
+		if err := json.Unmarshal([]byte(list), &copies); err != nil {
+			return nil, fmt.Errorf("read the copies of %s: %w: %s", n.Name, err, list)
+		}
+		for _, c := range copies {
+			c.node = n
+			all = append(all, c)
+		}
+	}
+	return all, nil
 }

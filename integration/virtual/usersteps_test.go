@@ -22,6 +22,7 @@ func userVerbs() map[string]verb {
 		"reloads":  {"[COUNT]", (*session).reloads},
 		"churn":    {"FILE SECONDS [SECONDS_BEHIND]", (*session).churn},
 		"publish":  {"FILE TEXT [FLAG...]", (*session).publish},
+		"secretly": {"STEP [ARGUMENT...]", (*session).secretly},
 		"gatesync": {"COMMAND [ARGUMENT...]", (*session).command},
 	}
 }
@@ -82,7 +83,11 @@ func (s *session) publish(args []string) error {
 	}
 	s.oracle.published(w)
 	return s.invoke(slices.Concat([]string{"publish", "--tree", tree, "--from", from, path}, args[2:]), func(code int) {
-		if code == 0 && !slices.Contains(args, "--wait") && !slices.Contains(args, "--dry-run") {
+		switch {
+		case code != 0 || slices.Contains(args, "--dry-run"):
+		case slices.Contains(args, "--wait"): // it may end before the trial does
+			s.oracle.committed(w)
+		default:
 			s.oracle.acknowledge([]*write{w}, w.at, s.Gateways())
 		}
 	})
@@ -126,10 +131,22 @@ func (s *session) command(args []string) error {
 	case args[0] == "approve":
 		s.oracle.approving(s.node, named)
 		judge = func(code int) { s.oracle.approved(s.node, begun, code) }
-	case slices.Contains([]string{"restore", "revert", "rollback", "rollout"}, args[0]):
-		s.oracle.undoing(s.node, args[0] == "restore")
+	case args[0] == "restore":
+		s.oracle.discarding(s.targetOf(args), named)
+	case args[0] == "revert", args[0] == "rollback", args[0] == "rollout" && slices.Contains(args, "abort"):
+		defer s.oracle.reverting(s.node)()
 	}
 	return s.invoke(args, judge)
+}
+
+// targetOf returns the node that a command names with --node, or else the node that runs it.
+func (s *session) targetOf(args []string) *vcluster.Node {
+	for _, n := range s.Nodes() {
+		if i := slices.Index(args, n.Name); i > 0 && args[i-1] == "--node" {
+			return n
+		}
+	}
+	return s.node
 }
 
 func onSuccess(do func()) func(int) {

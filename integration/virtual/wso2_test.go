@@ -39,7 +39,7 @@ func wso2Verbs() map[string]verb {
 // save calls the Publisher, and then runs a command that waits.
 func (s *session) save(args []string) error {
 	time.Sleep(50 * time.Millisecond) // the call takes its time
-	w := &write{node: s.node, file: args[0], text: args[1], content: contentOf(args[0], args[1]), published: true}
+	w := &write{node: s.node, file: args[0], text: args[1], content: contentOf(args[0], args[1]), published: true, byGateway: true}
 	s.oracle.published(w)
 	gateway := s.node.Gateway
 	starts := gateway.Loads()
@@ -48,9 +48,8 @@ func (s *session) save(args []string) error {
 	}
 
 	return s.invoke(args[2:], onSuccess(func() {
-		// A gateway that stops loses what it has not written. `wait` may only mention an edit that a join has replaced.
 		survived := gateway.Loads() == starts && gateway.Serves() != nil
-		if survived && !s.printed(path.Base(w.file)+" was replaced") {
+		if !s.oracle.excusesSave(w, survived, s.printed(path.Base(w.file)+" was replaced")) {
 			s.oracle.acknowledge([]*write{w}, w.at, s.Gateways())
 		}
 	}))

@@ -19,13 +19,18 @@ const (
 	TreesOnly Part = "trees"
 )
 
-// Boot switches the machine on if it is off, and starts its gateway and its daemon.
-func (n *Node) Boot() {
+// PowerOn switches the machine on if it is off, and starts nothing.
+func (n *Node) PowerOn() {
 	if n.IsOff() {
 		n.awaitOff()
 		n.Machine.PowerOn()
 		n.setOff(false)
 	}
+}
+
+// Boot switches the machine on if it is off, and starts its gateway and its daemon.
+func (n *Node) Boot() {
+	n.PowerOn()
 	if n.Gateway != nil {
 		n.Gateway.Start()
 	}
