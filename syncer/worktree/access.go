@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/policy/artifact"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
@@ -99,6 +100,7 @@ func (t *Tree) withAttributes(e manifest.Entry, st vfs.Stat, at loop.LookAt) man
 	if e.SameContent(was.Entry) {
 		e.Touches = was.Entry.Touches
 		touched := was.Stamp.CTime != 0 && st.Ino == was.Stamp.Ino && st.MTime != was.Stamp.MTime
+		touched = touched && !artifact.IsOffer(was.Stamp.MTime, st.MTime) // a node has shown the file to its own gateway again
 		if touched && policy.Supported && policy.Touch != nil && policy.Touch.Match(at.Path, false) {
 			e.Touches = max(e.Touches+1, 1)
 		}
