@@ -48,6 +48,29 @@ func (t *Tracker) noteFailure(now time.Time, hook Hook, process Process) {
 		}
 	}
 	r.Failure.Process = process
+	t.excuseShutdown()
+}
+
+// NoteShutdown notes when the gateway has announced its shutdown, or zero if it has not. It reports whether the record has changed.
+func (t *Tracker) NoteShutdown(at time.Time) bool {
+	before := t.record.Failure
+	t.shutdownAt = at
+	t.excuseShutdown()
+	return t.record.Failure != before
+}
+
+// isShutDown reports whether the gateway fails only since it was stopped in good order.
+func (t *Tracker) isShutDown() bool {
+	f := t.record.Failure
+	return f.Process == Stopped && !t.shutdownAt.IsZero() && !f.Since.Before(t.shutdownAt)
+}
+
+// excuseShutdown keeps such a failure from being blamed on the files that were new at that time.
+func (t *Tracker) excuseShutdown() {
+	if t.isShutDown() {
+		t.record.Failure.ByChange = false
+		t.record.Failure.ByEdit = false
+	}
 }
 
 // noteOtherSites dates a failure anew if it began before a trial, and only other sites fail now. Each site has its own result.

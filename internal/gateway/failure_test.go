@@ -86,3 +86,31 @@ func TestFailureOfTheProbeBeforeAReload(t *testing.T) {
 		}
 	}
 }
+
+func TestAShutdownInGoodOrderIsNotBlamedOnAChange(t *testing.T) {
+	for name, c := range map[string]struct {
+		announced time.Duration // after the first failure; 0: never
+		last      Process
+		want      bool
+	}{
+		"it has crashed":                {last: Stopped, want: true},
+		"it was stopped":                {announced: -time.Second, last: Stopped},
+		"it was stopped as it failed":   {announced: time.Second, last: Stopped, want: true},
+		"a client has written the line": {announced: -time.Second, last: Running, want: true},
+	} {
+		now := time.Unix(1, 0)
+		k := New(Hooks{Health: "probe", HealthEvery: time.Second}, Record{})
+		for i, result := range []Run{{OK: true}, {Process: c.last}} {
+			k.Observe(now, loop.Placement{Known: true, Revision: manifest.Revision(1 + i), Checksum: uint64(1 + i)})
+			now = now.Add(time.Minute)
+			k.Next(now, false)
+			k.Finish(now, result)
+		}
+		if c.announced != 0 {
+			k.NoteShutdown(now.Add(c.announced))
+		}
+		if f := k.Record().Failure; f.ByChange != c.want {
+			t.Errorf("%s: %+v", name, f)
+		}
+	}
+}

@@ -74,8 +74,9 @@ type Tracker struct {
 	readUnproven  bool // unproven, when `apply` last began
 
 	// These are used with Hooks.Polls.
-	looks  []look // at files with which the gateway is not done, the oldest first
-	polled Files  // the newest files with which it is done
+	looks      []look    // at files with which the gateway is not done, the oldest first
+	polled     Files     // the newest files with which it is done
+	shutdownAt time.Time // see NoteShutdown
 
 	// The Planner sets these.
 	delayed    bool              // `apply` must not run yet
@@ -430,7 +431,7 @@ func (t *Tracker) healthFailed(now time.Time, result *Run) {
 	failedBefore := r.Health.Failed() && r.Health.Files.Generation == t.files.Generation
 	t.noteFailure(now, Health, result.Process)
 	t.noteOtherSites(result.Sites)
-	stoppedAtRest := result.Process == Stopped && !t.onTrial && r.Healthy.Generation == t.files.Generation
+	stoppedAtRest := result.Process == Stopped && !t.onTrial && (r.Healthy.Generation == t.files.Generation || t.isShutDown())
 	if failedBefore || stoppedAtRest || now.Add(healthInterval).After(cmp.Or(t.failingAcross, r.FailingSince).Add(t.hooks.HealthTimeout)) {
 		r.Health = result
 		t.failures++
