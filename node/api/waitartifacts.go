@@ -51,7 +51,7 @@ func (s *localService) followedTrees() iter.Seq[*pb.TreeState] {
 type subject struct {
 	changed map[string]bool // the paths of the recent revisions
 	paths   []manifest.Path // that the user has named
-	// whole is set if each refusal fails the wait, also that of an old change.
+	// whole is set if each refusal and each lost save fails the wait, also that of an old change.
 	whole bool
 }
 
@@ -59,7 +59,7 @@ func (s subject) has(it artifact.Item) bool {
 	if len(s.paths) > 0 {
 		return history.Within(manifest.Path(it.Path), s.paths)
 	}
-	return s.changed[it.Path] || s.whole && it.State == artifact.Refused
+	return s.changed[it.Path] || s.whole && (it.State == artifact.Refused || it.State == artifact.Lost)
 }
 
 // subjectOf returns the subject of a wait for a revision.
@@ -137,6 +137,8 @@ func (a *memberAnswer) addArtifacts(tree string, said artifact.Summary, s subjec
 	}
 	for _, it := range said.Items {
 		switch {
+		case it.State == artifact.Lost:
+			add(it, s.whole && s.has(it)) // a release of the file has not caused it
 		case it.NeedsPerson():
 			isHeldEdit := it.Revision == 0 && s.whole // which has its own exit code
 			add(it, it.State == artifact.Refused && !isHeldEdit && s.has(it))

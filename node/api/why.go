@@ -101,14 +101,14 @@ func (e *Explainer) explain(ctx context.Context, tree string, p manifest.Path) w
 
 // addArtifact adds what the gateway has said about a file, or about its deletion.
 func addArtifact(a *why.Answer, it artifact.Item, exists bool) {
-	if !exists && it.Revision == 0 {
+	if !exists && it.Revision == 0 && it.State != artifact.Lost {
 		return
 	}
 	a.Gateway = string(it.State)
 	switch it.State {
-	case artifact.Refused, artifact.Stuck:
+	case artifact.Refused, artifact.Stuck, artifact.Lost:
 		a.Reasons = append(a.Reasons, why.Reason{Kind: "rejected", Text: it.String()})
-	case artifact.Pending:
+	case artifact.Pending, artifact.NeedsRestart:
 		a.Reasons = append(a.Reasons, why.Reason{Kind: "waiting", Text: it.String()})
 	}
 }

@@ -24,6 +24,8 @@ const (
 	busyLookInterval = 250 * time.Millisecond
 	// shortestLookPause lets one look serve a burst of changes.
 	shortestLookPause = 50 * time.Millisecond
+	// lookPauseOfFile lengthens that pause for a large tree, because a report has the state of each file.
+	lookPauseOfFile = 50 * time.Microsecond
 	// processInterval is how often a gateway that owes an answer is tested for a sign of life.
 	processInterval = 5 * time.Second
 )
@@ -51,17 +53,18 @@ func (g *Gate) follow(ctx context.Context) {
 	defer g.cfg.Follower.Close()
 	for {
 		interval := idleLookInterval
-		if busy := g.look(ctx); busy {
+		busy, pause := g.look(ctx)
+		if busy {
 			interval = busyLookInterval
 		}
-		if wait.For(ctx, shortestLookPause) != nil || !await.Next(ctx, g.following.wake, periodic.Next(interval)) {
+		if wait.For(ctx, pause) != nil || !await.Next(ctx, g.following.wake, periodic.Next(interval)) {
 			return
 		}
 	}
 }
 
-// look runs one look, and reports whether something waits for the gateway.
-func (g *Gate) look(ctx context.Context) (busy bool) {
+// look runs one look. It reports whether something waits for the gateway, and returns the least time until the next look.
+func (g *Gate) look(ctx context.Context) (busy bool, pause time.Duration) {
 	stopped := g.isStopped(ctx)
 	facts := g.beginLook()
 	facts.Stopped = stopped
@@ -73,15 +76,34 @@ func (g *Gate) look(ctx context.Context) (busy bool) {
 	f := &g.following
 	for _, it := range brief.Items {
 		if it.NeedsPerson() && !slices.Contains(f.report.Items, it) {
-			g.cfg.Logger.Warn("the gateway has refused a change", "tree", g.cfg.Tree, "path", it.Path, "state", it.State, "why", it.Output)
+			g.logArtifact(it)
 		}
 	}
 	f.report, f.brief, f.ended = report, brief, facts.Now
 	if g.hooks != nil && g.facts.Tracker.EndLook(report.Open) {
 		g.driver.wake.Send()
 	}
+	if g.hooks != nil && g.facts.Tracker.NoteShutdown(report.Halted) {
+		g.driver.wake.Send()
+	}
 	g.driver.decided.Send() // for those who wait for a look
-	return report.Pending > 0 || !report.Saving.IsZero()
+
+	busy = report.Pending > 0 || !report.Saving.IsZero()
+	if !busy && !facts.Changed {
+		return false, shortestLookPause
+	}
+	return busy, max(shortestLookPause, time.Duration(len(report.Running)+len(report.Items))*lookPauseOfFile)
+}
+
+func (g *Gate) logArtifact(it artifact.Item) {
+	message := "the gateway has refused a change"
+	switch it.State {
+	case artifact.NeedsRestart:
+		message = "the gateway needs a restart for a change"
+	case artifact.Lost:
+		message = "the gateway has lost a save"
+	}
+	g.cfg.Logger.Warn(message, "tree", g.cfg.Tree, "path", it.Path, "state", it.State, "why", it.Output)
 }
 
 // beginLook collects what has happened to the tree since the last look.

@@ -209,12 +209,14 @@ func newJSONLostEdit(e *pb.LostEdit) jsonLostEdit {
 
 // appliedLine names the nodes that run the revision, apart from those that have its files and a failed hook.
 func appliedLine(res *pb.WaitResponse) string {
-	var well, refusing, failed []string
+	var well, refusing, losing, failed []string
 	for _, n := range oldernode.Outcomes(res) {
 		switch {
 		case n.GetState() != pb.NodeOutcome_APPLIED:
 		case client.Refuses(res, n.GetName()):
 			refusing = append(refusing, n.GetName())
+		case client.HasLostSave(res, n.GetName()):
+			losing = append(losing, n.GetName())
 		case n.GetReason() == pb.NodeOutcome_HOOK_FAILED:
 			failed = append(failed, n.GetName())
 		default:
@@ -223,6 +225,7 @@ func appliedLine(res *pb.WaitResponse) string {
 	}
 	line := fmt.Sprintf("revision %s is applied by %s", text.Count(res.GetRevision()), cmp.Or(strings.Join(well, ", "), "no live member"))
 	line += optional("\nits files are on %s, but the gateway has refused one there", strings.Join(refusing, ", "))
+	line += optional("\nits files are on %s, but the gateway has lost a save there", strings.Join(losing, ", "))
 	return line + optional("\nits files are on %s, but a hook has failed there", strings.Join(failed, ", "))
 }
 

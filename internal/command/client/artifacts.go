@@ -36,8 +36,13 @@ func Remarks(all []Artifact) string {
 }
 
 // Refuses reports whether the gateway of a node has refused a file that the command is about.
-func Refuses(res *pb.WaitResponse, node string) bool {
-	return slices.ContainsFunc(res.GetArtifacts(), func(a *pb.NodeArtifact) bool { return a.GetFails() && a.GetNode() == node })
+func Refuses(res *pb.WaitResponse, node string) bool { return failsWith(res, node, artifact.Refused) }
+
+// HasLostSave is Refuses for a change that was made through the gateway, and has reached no file.
+func HasLostSave(res *pb.WaitResponse, node string) bool { return failsWith(res, node, artifact.Lost) }
+
+func failsWith(res *pb.WaitResponse, node string, state artifact.State) bool {
+	return slices.ContainsFunc(Artifacts(res), func(a Artifact) bool { return a.Fails && a.Node == node && a.State == state })
 }
 
 // describe says each thing once, with the nodes for which it is true.

@@ -169,6 +169,10 @@ func nameOfCAR(content io.ReaderAt, size int64) string {
 	if err != nil {
 		return ""
 	}
+	if id := versionedID(car); id != "" {
+		return id
+	}
+
 	descriptor, err := car.Open("artifacts.xml")
 	if err != nil {
 		return unnamed
@@ -180,6 +184,26 @@ func nameOfCAR(content io.ReaderAt, size int64) string {
 		return application["name"] + "_" + application["version"]
 	}
 	return cmp.Or(application["name"], unnamed)
+}
+
+// versionedID returns the name of a CAR that asks Micro Integrator for a versioned deployment, or "".
+func versionedID(car *zip.Reader) string {
+	f, err := car.Open("descriptor.xml")
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+
+	var project struct {
+		ID        string `xml:"id"`
+		Versioned string `xml:"versionedDeployment"`
+	}
+	d := xml.NewDecoder(io.LimitReader(f, maxDescriptor))
+	d.CharsetReader = charset.NewReaderLabel
+	if d.Decode(&project) != nil || !strings.EqualFold(strings.TrimSpace(project.Versioned), "true") {
+		return ""
+	}
+	return strings.TrimSpace(project.ID)
 }
 
 // attributesOf returns the attributes of the element that follows some others in a document, or nil.

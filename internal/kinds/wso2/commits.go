@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/deployer"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
 	"github.com/gatesync/gatesync/manifest"
@@ -18,11 +17,17 @@ const maxRecent = 1024
 type recentCommits struct {
 	deleted   map[manifest.Path]manifest.Revision // artifacts
 	published map[manifest.Revision]bool          // by a command, so that no disk had them first
-	others    map[manifest.Path]manifest.Revision // files about which the log does not tell
+	others    map[manifest.Path]otherChange       // files about which the log does not tell
 	delayed   []time.Time                         // the looks that have found such a change, until it has had its time
 }
 
-func (c *recentCommits) note(f artifact.Facts, t kind.Followed, layout deployer.Layout) {
+// otherChange is the last commit of such a file.
+type otherChange struct {
+	revision manifest.Revision
+	found    time.Time
+}
+
+func (c *recentCommits) note(f artifact.Facts, ignore *manifest.Ignore, layout deployer.Layout, delay time.Duration) {
 	otherChanged := false
 	for _, commit := range f.Commits {
 		if commit.Origin.Kind == manifest.FromAPI {
@@ -30,12 +35,14 @@ func (c *recentCommits) note(f artifact.Facts, t kind.Followed, layout deployer.
 		}
 		for _, change := range commit.Changes {
 			isLink := change.New.Kind == manifest.Symlink || change.Old.Entry.Kind == manifest.Symlink
+			isOther := layout.KindOf(change.Path) == "" || isLink
 			switch {
-			case !change.New.IsLeaf() && !change.Old.Entry.IsLeaf(), t.Ignore.Match(change.Path, false):
-			case layout.KindOf(change.Path) == "" || isLink:
-				c.others = remember(c.others, change.Path, commit.Revision)
+			case !isOther && !change.New.Absent():
+			case !change.New.IsLeaf() && !change.Old.Entry.IsLeaf(), ignore.Match(change.Path, false):
+			case isOther:
+				c.others = remember(c.others, change.Path, otherChange{commit.Revision, f.Now})
 				otherChanged = true
-			case change.New.Absent():
+			default:
 				c.deleted = remember(c.deleted, change.Path, commit.Revision)
 			}
 		}
@@ -46,7 +53,7 @@ func (c *recentCommits) note(f artifact.Facts, t kind.Followed, layout deployer.
 	if otherChanged || slices.ContainsFunc(f.Paths, isOther) {
 		c.delayed = append(c.delayed, f.Now)
 	}
-	c.delayed = slices.DeleteFunc(c.delayed, func(at time.Time) bool { return f.Now.Sub(at).Abs() >= t.Delay })
+	c.delayed = slices.DeleteFunc(c.delayed, func(at time.Time) bool { return f.Now.Sub(at).Abs() >= delay })
 }
 
 // remember adds to a map, which begins anew when it is full.
@@ -81,12 +88,17 @@ func (c *recentCommits) committed(view manifest.View) func(manifest.Path) deploy
 }
 
 // addOthers completes the report of a ledger.
-func (c *recentCommits) addOthers(r *artifact.Report, view manifest.View, layout deployer.Layout) {
+func (c *recentCommits) addOthers(r *artifact.Report, view manifest.View, ledger *deployer.Ledger) {
 	const why = "the gateway's log does not tell about this kind of file"
-	for p, rev := range c.others {
-		if layout.KindOf(p) == "" || nodeAt(view, p).Entry.Kind == manifest.Symlink {
-			r.Items = append(r.Items, artifact.Item{Path: string(p), State: artifact.Unconfirmed, Revision: rev, Why: why})
+	for p, change := range c.others {
+		if ledger.Layout.KindOf(p) != "" && nodeAt(view, p).Entry.Kind != manifest.Symlink {
+			continue
 		}
+		it := artifact.Item{Path: string(p), State: artifact.Unconfirmed, Revision: change.revision, Why: why}
+		if !ledger.Timers.HotDeployment && change.found.After(ledger.Started()) {
+			it = it.UntilRestart()
+		}
+		r.Items = append(r.Items, it)
 	}
 	slices.SortFunc(r.Items, func(a, b artifact.Item) int {
 		return cmp.Or(cmp.Compare(b.Revision, a.Revision), cmp.Compare(a.Path, b.Path))

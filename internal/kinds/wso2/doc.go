@@ -16,7 +16,7 @@
 //   - It reads the XML files below synapse-configs and userstores with Woodstox. (gateways.TestXMLCheckAgreesWithWoodstox)
 //   - A CAR in carbonapps is a zip archive with XML descriptors.
 //
-// # What it has loaded (follower.go, package deployer)
+// # What it has loaded (follower.go, settings.go, package deployer)
 //
 // These were seen on API Manager 2.1.0 and 2.6.0. deployer.TestRecordedSteps replays the recordings.
 //
@@ -34,5 +34,7 @@
 //
 //   - Version 3 logs the same messages in another layout. 3.2 writes back after any refused update.
 //   - CarbonServerManager logs a shutdown. wso2carbon.pid names the Java process, and outlasts it.
+//   - Micro Integrator's CappDeployer logs a success with the application's name, and a refusal with the file.
+//     No line announces a CAR or the beginning of a start.
 //   - Each tenant has a deployer of its own, from its first request until it is unloaded.
 package wso2

@@ -12,7 +12,9 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/logtail"
 	"github.com/gatesync/gatesync/internal/base/longlock"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/deployer"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
 	"github.com/gatesync/gatesync/internal/product"
@@ -44,17 +46,19 @@ type follower struct {
 	mount  *vfs.Gate
 	layout deployer.Layout // without Real
 
-	mu      longlock.Mutex
-	log     *logReader
-	ledger  *deployer.Ledger
-	facts   artifact.Facts // of the last look
-	commits recentCommits
-	report  artifact.Report // of the last look, without its reason for silence
+	mu       longlock.Mutex
+	settings settings
+	log      *logReader
+	ledger   *deployer.Ledger
+	facts    artifact.Facts // of the last look
+	commits  recentCommits
+	report   artifact.Report // of the last look, without its reason for silence
 
 	scanned bool      // the ledger has all files, except for the paths that the next look names
 	atRest  bool      // the report is current, and time alone does not change it
 	deaf    bool      // at the last step
 	process time.Time // likewise
+	changed time.Time // the last look after a change of the disk
 	unsaved bool      // the ledger has changed
 	saved   time.Time // when it was last stored
 }
@@ -69,6 +73,7 @@ type stored struct {
 
 func newFollower(t kind.Followed, home, dir string) *follower {
 	f := &follower{tree: t, dir: dir, mount: vfs.NewGate(dir), log: newLogReader(home, t.Proc)}
+	f.settings = settings{home: home, timers: carbon.StockTimers}
 	f.facts.Now = time.Now().Add(-1)
 	f.layout = deployer.Layout{Inside: strings.TrimPrefix(dir, home+"/")}
 	f.ledger = deployer.NewLedger(f.layout, t.Delay)
@@ -87,6 +92,8 @@ func newFollower(t kind.Followed, home, dir string) *follower {
 	case !errors.Is(err, fs.ErrNotExist):
 		t.Logger.Warn("cannot read what the gateway has confirmed, so its log is read again", "err", err)
 	}
+
+	f.readSettings()
 	return f
 }
 
@@ -95,22 +102,53 @@ func (f *follower) Look(facts artifact.Facts) artifact.Report {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.facts = facts
-	f.commits.note(facts, f.tree, f.layout)
+	f.readSettings()
+	f.commits.note(facts, f.tree.Ignore, f.layout, f.ledger.Delay)
 	f.scanned = f.scanned && !facts.Anywhere
+	if facts.Changed {
+		f.changed = facts.Now
+	}
 
-	f.log.read()
-	if f.log.err != nil && f.ledger.Heard.IsZero() { // without any log, the files need not be read
-		return f.withSilence(artifact.Delay{Time: f.tree.Delay}.Look(facts))
+	return f.withSlowPoll(f.look(facts))
+}
+
+// readSettings gives the ledger the product's present settings.
+func (f *follower) readSettings() {
+	earlier := f.settings
+	if next, err := vfs.Pass(f.log.mount, "read", func() (settings, error) { return earlier.look(), nil }, nil); err == nil {
+		f.settings = next
+	}
+	f.atRest = f.atRest && f.settings.timers == earlier.timers
+	f.ledger.Dialect = f.settings.product.Log
+	f.ledger.Timers = f.settings.timers
+	f.ledger.Delay = delayFor(f.tree.Delay, f.settings.timers)
+}
+
+// hasNoLog reports whether the files need not be read, because no log has ever told about them.
+func (f *follower) hasNoLog() bool {
+	return f.settings.product.Log == carbon.NoLog || f.log.err != nil && f.ledger.Heard.IsZero()
+}
+
+func (f *follower) readLog() {
+	if f.settings.product.Log != carbon.NoLog {
+		f.log.read()
+	}
+}
+
+func (f *follower) look(facts artifact.Facts) artifact.Report {
+	f.readLog()
+	if f.hasNoLog() {
+		return f.withSilence(artifact.Delay{Time: f.ledger.Delay}.Look(facts))
 	}
 
 	hasNews := facts.Changed || !f.scanned || f.log.gap || !f.log.parser.Empty() || f.deaf != f.isDeaf()
 	restarted := !f.log.process.Started.Equal(f.process)
 	if hasNews || restarted || !f.atRest {
 		if err := f.step(facts.Now, changedPaths(facts)); err != nil {
-			return artifact.Delay{Time: f.tree.Delay, Why: "the tree cannot be read: " + err.Error()}.Look(facts)
+			return artifact.Delay{Time: f.ledger.Delay, Why: "the tree cannot be read: " + err.Error()}.Look(facts)
 		}
 		f.report = f.ledger.Report(f.commits.committed(facts.View))
-		f.commits.addOthers(&f.report, facts.View, f.layout)
+		f.commits.addOthers(&f.report, facts.View, f.ledger)
 		f.atRest = f.ledger.AtRest() && len(f.commits.delayed) == 0
 	} else if !f.deaf {
 		f.ledger.Heard = facts.Now
@@ -120,6 +158,17 @@ func (f *follower) Look(facts artifact.Facts) artifact.Report {
 		f.save()
 	}
 	return f.withSilence(f.report)
+}
+
+// withSlowPoll adds an item for the whole tree while a change has its time. Commands then wait longer than they do by default.
+func (f *follower) withSlowPoll(r artifact.Report) artifact.Report {
+	isSlow := f.ledger.Timers.Poll > carbon.StockTimers.Poll
+	hasTime := !r.Open.IsZero() && f.facts.Now.Sub(f.changed) < f.ledger.Delay
+	if isSlow && hasTime && r.Pending == 0 {
+		why := "the gateway looks for changed files every " + text.Span(f.ledger.Timers.Poll)
+		r.Items = append([]artifact.Item{{State: artifact.Pending, Why: why}}, r.Items...)
+	}
+	return r
 }
 
 func (f *follower) isDeaf() bool { return f.log.err != nil || f.isStopped() }
@@ -136,34 +185,45 @@ func (f *follower) withSilence(r artifact.Report) artifact.Report {
 		r.Running = nil
 	}
 
+	r.Halted = f.log.parser.Halted
+	r.Stopped = f.isStopped()
+	tellsNothing := f.hasNoLog() || f.log.err != nil || f.layout.HasSuperTenant() && !f.ledger.Speaks()
 	switch {
+	case tellsNothing && !f.settings.timers.HotDeployment && !r.Stopped:
+		r.Silent = "hot deployment is off in the gateway's settings, so it needs a restart for each change"
+	case f.settings.product.Log == carbon.NoLog:
+		r.Silent = "the log of " + f.settings.product.Name + " does not tell about these files"
 	case f.log.err != nil:
 		r.Silent = "the gateway's log cannot be read: " + f.log.err.Error()
 		r.Remedy = "let the gateway write " + f.log.path + " as its stock settings do, and let the daemon read that file"
 	case f.isStopped():
 		r.Silent = "the gateway does not run"
 		r.Items = lists.Map(r.Items, artifact.Item.AfterStop)
-	case f.layout.HasSuperTenant() && !f.ledger.Speaks():
+	case tellsNothing && f.settings.product.Log == carbon.UnknownLog:
+		r.Silent = f.log.path + " has no recent line that gatesync knows"
+	case tellsNothing:
 		r.Silent = f.log.path + " has no recent line of the deployer"
 		r.Remedy = "in log4j.properties or log4j2.properties, keep the stock layout of CARBON_LOGFILE, and the level INFO for " +
-			"org.apache.synapse and org.wso2.carbon; the next change of an API, or a restart of the gateway, is then confirmed"
+			"org.apache.synapse and org.wso2; the next change of an API or a CAR, or a restart of the gateway, is then confirmed"
 	}
 	return r
 }
 
 // step gives the ledger the entries that were read, and the files as they are after that.
 func (f *follower) step(now time.Time, paths []manifest.Path) error {
-	// A line may be about a change that the node has not noticed yet.
 	if !f.scanned || !f.log.parser.Empty() {
-		paths = append(paths, "")
 		f.ledger.Layout.Real, _ = vfs.Pass(f.mount, "stat", func() (string, error) { return filepath.EvalSymlinks(f.dir) }, nil)
+	}
+	paths = slices.Concat(paths, f.ledger.Concerned(f.log.parser.Entries()), f.ledger.BeingWritten())
+	if !f.scanned || f.log.gap {
+		paths = append(paths, "")
 	}
 	f.scanned = false
 	f.atRest = false
 
 	return f.tree.Use(func(root vfs.FS) error {
 		s := scan{root: root, ledger: f.ledger, ignore: f.tree.Ignore, seen: map[manifest.Path]bool{}}
-		if err := s.run(slices.Concat(paths, f.ledger.BeingWritten())); err != nil {
+		if err := s.run(paths); err != nil {
 			return err
 		}
 		for i, c := range s.changes {
@@ -172,7 +232,7 @@ func (f *follower) step(now time.Time, paths []manifest.Path) error {
 
 		f.deaf = f.isDeaf()
 		f.process = f.log.process.Started
-		in := deployer.Input{Now: now, Changes: s.changes, Deaf: f.deaf, Process: f.process}
+		in := deployer.Input{Now: now, Changes: s.changes, Deaf: f.deaf, Process: f.process, Alive: f.log.process.alive}
 		in.Entries, in.Gap = f.log.take()
 		in.Mentions = func(p manifest.Path, word string) bool { return mentions(root, p, word) }
 		in.HasValue = func(p manifest.Path, value string) bool { return hasValue(root, p, value) }
@@ -206,7 +266,7 @@ func (f *follower) Writer(p manifest.Path, content manifest.Digest) artifact.Wri
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	f.log.read()
+	f.readLog()
 	if f.log.parser.Has(deployer.Failed, deployer.Restoring, deployer.Added) || f.ledger.ExpectsWrite(p) {
 		// What this step finds belongs to the next look, which may have begun already.
 		_ = f.step(f.facts.Now.Add(1), []manifest.Path{p}) // the next look reports a tree that cannot be read
@@ -215,7 +275,7 @@ func (f *follower) Writer(p manifest.Path, content manifest.Digest) artifact.Wri
 		return writer
 	}
 
-	allTell := f.log.err == nil && f.ledger.SpeaksOf(p)
+	allTell := f.log.err == nil && !f.hasNoLog() && f.ledger.SpeaksOf(p)
 	for _, said := range mates {
 		if said != nil && slices.Contains(said.WrittenBack, content.String()) {
 			return artifact.WriteBack

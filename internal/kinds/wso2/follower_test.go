@@ -178,17 +178,25 @@ func TestHasValue(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	var car bytes.Buffer
-	w := zip.NewWriter(&car)
-	descriptor := fstest.MapFS{"artifacts.xml": {Data: []byte(`<artifacts><artifact name="shop" version="1.0.0"/></artifacts>`)}}
-	if err := errors.Join(w.AddFS(descriptor), w.Close()); err != nil {
-		t.Fatal(err)
+	carOf := func(isVersioned bool) string {
+		const project = `<project><id>com.example__shop__1.0.0</id><versionedDeployment>%t</versionedDeployment></project>`
+		descriptors := fstest.MapFS{
+			"artifacts.xml":  {Data: []byte(`<artifacts><artifact name="shop" version="1.0.0"/></artifacts>`)},
+			"descriptor.xml": {Data: fmt.Appendf(nil, project, isVersioned)},
+		}
+		var car bytes.Buffer
+		w := zip.NewWriter(&car)
+		if err := errors.Join(w.AddFS(descriptors), w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		return car.String()
 	}
 	for _, c := range []struct{ kind, content, want string }{
 		{"api", `<?xml version="1.0"?><!-- <a name="x"/> --><api name="admin--shop" version="v1"/>`, "admin--shop:vv1"},
 		{"api", `<api name="half">`, ""},
 		{"local-entries", `<localEntry key="k"/>`, "k"},
-		{deployer.CARs, car.String(), "shop_1.0.0"},
+		{deployer.CARs, carOf(false), "shop_1.0.0"},
+		{deployer.CARs, carOf(true), "com.example__shop__1.0.0"},
 	} {
 		if got := nameOf(c.kind, strings.NewReader(c.content), int64(len(c.content))); got != c.want {
 			t.Errorf("%.40q has the name %q", c.content, got)

@@ -12,11 +12,13 @@ type State string
 
 // The states. `status --json` shows these names.
 const (
-	Runs        State = "runs"        // it has loaded the file, or has undeployed a deleted one
-	Stuck       State = "stuck"       // it runs the file, and takes no change of it before a restart
-	Refused     State = "refused"     // it does not run the file, and waiting does not help
-	Pending     State = "pending"     // its answer is expected
-	Unconfirmed State = "unconfirmed" // no answer is expected
+	Runs         State = "runs"          // it has loaded the file, or has undeployed a deleted one
+	Stuck        State = "stuck"         // it runs the file, and takes no change of it before a restart
+	Refused      State = "refused"       // it does not run the file, and waiting does not help
+	Pending      State = "pending"       // its answer is expected
+	Unconfirmed  State = "unconfirmed"   // no answer is expected
+	NeedsRestart State = "needs-restart" // it loads files only when it starts, and this one has changed since
+	Lost         State = "lost"          // a change that was made through it has reached no file
 )
 
 // Item is the state of one file.
@@ -35,7 +37,17 @@ type Item struct {
 }
 
 // NeedsPerson reports whether the state lasts until somebody acts.
-func (it Item) NeedsPerson() bool { return it.State == Refused || it.State == Stuck }
+func (it Item) NeedsPerson() bool {
+	return it.State == Refused || it.State == Stuck || it.State == NeedsRestart || it.State == Lost
+}
+
+// UntilRestart returns the item of a changed file for a gateway that does not look for changes.
+func (it Item) UntilRestart() Item {
+	it.State = NeedsRestart
+	it.Why = "Hot deployment is off in its settings, so it serves what it has loaded at its start."
+	it.Advice = "Restart the gateways that report this, one after the other."
+	return it
+}
 
 // Headline says in a clause what has happened to the file.
 func (it Item) Headline() string {
@@ -44,6 +56,10 @@ func (it Item) Headline() string {
 		return fmt.Sprintf("the gateway has refused %q", it.Path)
 	case Stuck:
 		return fmt.Sprintf("the gateway takes no change of %q until it is restarted", it.Path)
+	case NeedsRestart:
+		return fmt.Sprintf("the gateway needs a restart for the change of %q", it.Path)
+	case Lost:
+		return fmt.Sprintf("the gateway has lost a save of %q", it.Path)
 	case Runs:
 		return fmt.Sprintf("the gateway has confirmed %q", it.Path)
 	}
@@ -78,8 +94,11 @@ func (it Item) AfterTakeBack() string {
 
 // AfterStop returns the item of a gateway that no longer runs, and so serves nothing.
 func (it Item) AfterStop() Item {
-	if it.NeedsPerson() {
+	switch it.State {
+	case Refused, Stuck:
 		it.Why = "The gateway is stopped now. This held while it ran: " + it.Why
+	case NeedsRestart:
+		it.State, it.Why, it.Advice = Unconfirmed, "the gateway reads it when it starts", ""
 	}
 	return it
 }
@@ -100,7 +119,7 @@ type Summary struct {
 	WrittenBack []string `json:"-"`
 }
 
-// Add counts a file.
+// Add counts a file. A lost save is not counted, because its file has a state of its own.
 func (s *Summary) Add(it Item) {
 	switch it.State {
 	case Runs, Stuck:
@@ -109,7 +128,7 @@ func (s *Summary) Add(it Item) {
 		s.Refused++
 	case Pending:
 		s.Pending++
-	case Unconfirmed:
+	case Unconfirmed, NeedsRestart:
 		s.Unconfirmed++
 	}
 	if it.State != Runs {
@@ -124,7 +143,7 @@ const (
 	// MaxWrittenBack bounds Summary.WrittenBack.
 	MaxWrittenBack = 256
 	// MaxItems is the most that it has.
-	MaxItems = 4 * maxOfState
+	MaxItems = 6 * maxOfState
 )
 
 // Brief returns the summary with few enough items for a heartbeat. One large revision does not hide the others.

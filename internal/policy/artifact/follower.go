@@ -30,7 +30,7 @@ type Facts struct {
 	Stopped bool // the gateway is known not to run
 }
 
-// Report is the result of a look. Each of its times is Facts.Now of some look, or zero if there is nothing to wait for.
+// Report is the result of a look. Open, Awaited and Saving are Facts.Now of some look, or zero if there is nothing to wait for.
 type Report struct {
 	Summary
 	// Open is when the oldest change was found that has had neither an answer nor the time to be loaded.
@@ -39,6 +39,10 @@ type Report struct {
 	Awaited time.Time
 	// Saving is when the oldest change was found that the gateway runs, and has yet to write into its file.
 	Saving time.Time
+	// Halted is when the gateway has announced its shutdown. It is zero once it starts again.
+	Halted time.Time
+	// Stopped is set if the gateway is known not to run.
+	Stopped bool
 	// Running has the digest of each file in the state Runs, as text.
 	Running map[manifest.Path]string
 }

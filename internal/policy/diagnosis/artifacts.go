@@ -10,7 +10,7 @@ import (
 	"github.com/gatesync/gatesync/node/status"
 )
 
-// refusedArtifacts reports the files that a gateway has refused, and those of which it takes no more changes.
+// refusedArtifacts reports the files that a gateway has refused or lost, and those for which it needs a restart.
 func refusedArtifacts(node string, t status.TreeStatus) (out []Finding) {
 	if t.Release == nil || t.Release.Artifacts == nil {
 		return nil
@@ -33,6 +33,18 @@ func refusedArtifacts(node string, t status.TreeStatus) (out []Finding) {
 		f := artifactFinding(t.Name, stuck)
 		f.Code, f.Severity = ArtifactStuck, Warning
 		f.Title = fmt.Sprintf("the gateway of %s takes no change of %q until it is restarted", node, stuck[0].Path)
+		out = append(out, f)
+	}
+	if lost := in(artifact.Lost); len(lost) > 0 {
+		f := artifactFinding(t.Name, lost)
+		f.Code, f.Severity = ArtifactLost, Problem
+		f.Title = fmt.Sprintf("the gateway of %s has lost a save of %q", node, lost[0].Path)
+		out = append(out, f)
+	}
+	if unread := in(artifact.NeedsRestart); len(unread) > 0 {
+		f := artifactFinding(t.Name, unread)
+		f.Code, f.Severity = ArtifactNeedsRestart, Warning
+		f.Title = fmt.Sprintf("the gateway of %s needs a restart for the change of %q", node, unread[0].Path)
 		out = append(out, f)
 	}
 	return out

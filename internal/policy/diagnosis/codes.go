@@ -150,6 +150,10 @@ const (
 	ArtifactRefused Code = "artifact-refused"
 	// the WSO2 gateway runs a file, and takes no change of it [until a restart](wso2.md#when-a-gateway-refuses-a-file)
 	ArtifactStuck Code = "artifact-stuck"
+	// the WSO2 gateway has [hot deployment off](wso2.md#know-what-the-gateways-run), and a file has changed since its start
+	ArtifactNeedsRestart Code = "artifact-needs-restart"
+	// a change that was saved through the WSO2 gateway [has reached no file](wso2.md#know-what-the-gateways-run)
+	ArtifactLost Code = "artifact-lost"
 	// the `apply` hook has failed
 	ApplyFailed Code = "apply-failed"
 	// the `health` hook has failed

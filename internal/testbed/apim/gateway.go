@@ -15,11 +15,11 @@ const (
 	Invalid = "INVALID"
 	// Reprint begins a file that the gateway has written back.
 	Reprint = `<?xml version="1.0" encoding="UTF-8"?>` + "\n"
+	// Slow makes Micro Integrator take slowTime for a CAR, without a line.
+	Slow = "SLOW"
 
-	pollPause    = 15 * time.Second
-	updateTime   = 2 * time.Second
-	restoreTime  = 300 * time.Millisecond
-	saveInterval = 5 * time.Second
+	slowTime    = 40 * time.Second
+	restoreTime = 300 * time.Millisecond
 	// firstRequest is the interval at which clients ask for the tenants, which loads them.
 	firstRequest = time.Minute
 
@@ -39,17 +39,34 @@ type Disk interface {
 	Log(text string)
 }
 
+// Settings are what a product reads when it starts.
+type Settings struct {
+	Version string // it chooses the layout of API Manager's log
+	Micro   bool   // it is Micro Integrator
+
+	Poll, Pause, Write time.Duration // between two polls, after an update, and between two writes of the admin service
+	NoHotDeployment    bool
+}
+
+// Stock returns the settings with which a version of API Manager comes.
+func Stock(version string) Settings {
+	return Settings{Version: version, Poll: 15 * time.Second, Pause: 2 * time.Second, Write: 5 * time.Second}
+}
+
 // Gateway is one run of the product's process.
 type Gateway struct {
-	disk    Disk
-	layout3 bool // of the log
-	now     time.Time
+	disk     Disk
+	settings Settings
+	now      time.Time
 
 	running  map[string]string // the content in memory, by the name of its file
 	skips    map[string]bool   // the gateway has written the file
 	stuck    map[string]bool   // the deployer no longer knows that the file's artifact runs
 	updating map[string]bool   // a poll has found the file changed, and has not come to it
 	tenants  map[string]*tenant
+
+	loaded   map[string]string // what was last loaded from each file, until the file is deleted or refused
+	repeated []string          // see TakeRepeated
 
 	unwritten []string // what the admin service has changed
 	saveAt    time.Time
@@ -63,19 +80,54 @@ type tenant struct {
 	queue     []string             // the rest of the poll
 	polling   bool
 	restoring string
+	slow      func() // ends the deployment that takes its time
 	wakeAt    time.Time
 }
 
-// Start starts a gateway, which reads the files of the super tenant. The version chooses the layout of its log.
-func Start(now time.Time, disk Disk, version string) *Gateway {
+// Start starts a gateway, which reads the files of the super tenant.
+func Start(now time.Time, disk Disk, s Settings) *Gateway {
 	g := &Gateway{
-		disk: disk, layout3: version >= "3", now: now, saveAt: now, requestAt: now.Add(firstRequest), tenants: map[string]*tenant{},
+		disk: disk, settings: s, now: now, saveAt: now, requestAt: now.Add(firstRequest), tenants: map[string]*tenant{},
 		running: map[string]string{}, skips: map[string]bool{}, stuck: map[string]bool{}, updating: map[string]bool{},
+		loaded: map[string]string{},
 	}
+	if s.Micro {
+		g.load(superTenant)
+		g.log(superTenant, "INFO", microInitializer+"StartupFinalizer", "WSO2 Micro Integrator started in 1.00 seconds")
+		return g
+	}
+
 	g.log(superTenant, "INFO", "org.wso2.carbon.core.internal.CarbonCoreActivator", "Starting WSO2 Carbon...")
 	g.load(superTenant)
 	g.log(superTenant, "INFO", "org.wso2.carbon.core.internal.StartupFinalizerServiceComponent", "WSO2 Carbon started in 1 sec")
 	return g
+}
+
+// Shutdown logs a stop in good order.
+func (g *Gateway) Shutdown(now time.Time) {
+	g.now = now
+	if g.settings.Micro {
+		g.log(superTenant, "INFO", "org.wso2.micro.integrator.core.internal.CoreServerInitializer",
+			"Gracefully shutting down WSO2 Micro Integrator...")
+		return
+	}
+	g.log(superTenant, "INFO", "org.wso2.carbon.core.init.CarbonServerManager", "Shutting down WSO2 API Manager...")
+}
+
+// TakeRepeated returns the artifacts that were deployed again with the content that they had, since the last call.
+func (g *Gateway) TakeRepeated() []string {
+	repeated := g.repeated
+	g.repeated = nil
+	return repeated
+}
+
+// run puts what was read from a file into memory.
+func (g *Gateway) run(name, content string) {
+	if g.loaded[name] == content && IsArtifact(name) {
+		g.repeated = append(g.repeated, name)
+	}
+	g.loaded[name] = content
+	g.running[name] = content
 }
 
 // Serves returns what a client would get, by the names of the files. Its request would load a tenant.
@@ -105,9 +157,13 @@ func (g *Gateway) Save(now time.Time, name, content string) {
 		g.track(name, "removed from")
 	}
 	g.running[name] = content
+	g.loaded[name] = content
 	g.track(name, "added to")
 	g.unwritten = append(g.unwritten, name)
 }
+
+// DelayWrites keeps the admin service from writing before some time.
+func (g *Gateway) DelayWrites(until time.Time) { g.saveAt = until }
 
 // Advance does what is due, and returns when to call it again.
 func (g *Gateway) Advance(now time.Time) (next time.Time) {
@@ -117,7 +173,7 @@ func (g *Gateway) Advance(now time.Time) (next time.Time) {
 			g.write(name, "")
 		}
 		g.unwritten = nil
-		g.saveAt = now.Add(saveInterval)
+		g.saveAt = now.Add(g.settings.Write)
 	}
 	if !now.Before(g.requestAt) {
 		for _, name := range slices.Sorted(maps.Keys(g.disk.List())) {
@@ -159,7 +215,7 @@ func (g *Gateway) list(dir string) map[string]time.Time {
 
 // load reads a tenant's whole configuration. The deployer then tries the CARs, and the files that have failed.
 func (g *Gateway) load(dir string) {
-	t := &tenant{dir: dir, times: g.list(dir), wakeAt: g.now.Add(pollPause)}
+	t := &tenant{dir: dir, times: g.list(dir), wakeAt: g.now.Add(g.settings.Poll)}
 	g.tenants[dir] = t
 	place := "artifact repository at : " + g.disk.Path(dir+"/synapse-configs/default")
 	g.log(dir, "INFO", synapse+"config.xml.MultiXMLConfigurationBuilder", "Building synapse configuration from the synapse "+place)
@@ -171,19 +227,24 @@ func (g *Gateway) load(dir string) {
 			left = append(left, name)
 			continue
 		}
-		g.running[name] = content
+		g.run(name, content)
 		g.track(name, "added to")
 	}
 	g.log(dir, "INFO", synapse+"config.SynapseConfigurationBuilder", "Loaded Synapse configuration from the "+place)
 
 	for _, name := range left {
 		g.deploy(t, name)
+		t.endSlow()
 	}
 }
 
 // work does the deployer's next step, and returns how long that takes.
 func (g *Gateway) work(t *tenant) time.Duration {
 	switch {
+	case g.settings.NoHotDeployment:
+		return time.Hour
+	case t.slow != nil:
+		t.endSlow()
 	case t.restoring != "":
 		g.write(t.restoring, Reprint)
 		t.restoring = ""
@@ -193,7 +254,7 @@ func (g *Gateway) work(t *tenant) time.Duration {
 		return g.deploy(t, name)
 	case t.polling:
 		t.polling = false
-		return pollPause
+		return g.settings.Poll
 	default:
 		g.beginPoll(t)
 	}
@@ -207,6 +268,7 @@ func (g *Gateway) beginPoll(t *tenant) {
 	for _, name := range slices.Backward(inOrder(before)) {
 		if _, exists := t.times[name]; !exists && !g.stuck[name] && !g.updating[name] {
 			g.undeploy(name)
+			delete(g.loaded, name)
 		}
 	}
 
@@ -215,7 +277,7 @@ func (g *Gateway) beginPoll(t *tenant) {
 			continue
 		}
 		t.queue = append(t.queue, name)
-		if isCAR(name) {
+		if _, known := before[name]; known && isCAR(name) {
 			g.undeploy(name)
 		}
 		if _, runs := g.running[name]; runs && IsArtifact(name) && !g.skips[name] {
@@ -225,10 +287,13 @@ func (g *Gateway) beginPoll(t *tenant) {
 }
 
 func (g *Gateway) undeploy(name string) {
-	if _, runs := g.running[name]; runs {
+	switch _, runs := g.running[name]; {
+	case g.settings.Micro && isCAR(name):
+		g.undeployCapp(name)
+	case runs:
 		g.logUndeployed(name)
-		delete(g.running, name)
 	}
+	delete(g.running, name)
 }
 
 // deploy reads one file, and returns how long the deployer then sleeps.
@@ -242,6 +307,9 @@ func (g *Gateway) deploy(t *tenant, name string) time.Duration {
 	if !exists {
 		return 0
 	}
+	if g.settings.Micro && isCAR(name) {
+		return g.deployCapp(t, name, content)
+	}
 
 	_, runs := g.running[name]
 	isUpdate := runs && !g.stuck[name]
@@ -253,12 +321,13 @@ func (g *Gateway) deploy(t *tenant, name string) time.Duration {
 	k := kindOf(name)
 	switch {
 	case fault == "":
-		g.running[name] = content
+		g.run(name, content)
 		g.logDeployed(name, isUpdate)
 		if isUpdate && k.slow {
-			return updateTime
+			return g.settings.Pause
 		}
 	case !isUpdate:
+		delete(g.loaded, name)
 		g.logFailed(name, "Deployment", fault)
 	case k.slow && fault != malformed:
 		g.stuck[name] = true

@@ -22,16 +22,20 @@ func (g *Gateway) log(name, level, logger, message string, stack ...string) {
 	if !isTenant {
 		id = "-1234"
 	}
+	layout3 := g.settings.Version >= "3" || g.settings.Micro
 	level = fmt.Sprintf("%5s", level)
-	if !g.layout3 && isTenant {
-		level = "@shop.example [" + id + "] [AM]" + level
+	if !layout3 && isTenant {
+		level = "admin@shop.example [" + id + "] [AM]" + level
 	}
-	if !g.layout3 {
+	if !layout3 {
 		message = " " + message + " {" + logger + "}"
 	}
 
-	line := fmt.Sprintf("TID: [%s] [] [%s] %s {%s} - %s", id, g.now.In(zone).Format("2006-01-02 15:04:05,000"), level, logger, message)
-	if g.layout3 && len(stack) > 0 { // log4j2 begins the exception on the same line
+	line := fmt.Sprintf("[%s] %s {%s} - %s", g.now.In(zone).Format("2006-01-02 15:04:05,000"), level, logger, message)
+	if !g.settings.Micro {
+		line = "TID: [" + id + "] [] " + line
+	}
+	if layout3 && len(stack) > 0 { // log4j2 begins the exception on the same line
 		line += " " + stack[0]
 		stack = stack[1:]
 	}

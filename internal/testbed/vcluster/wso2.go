@@ -50,7 +50,7 @@ func (d *carbonDisk) List() map[string]time.Time {
 // startCarbon starts the model. Its caller holds the lock.
 func (g *Gateway) startCarbon(task *vhost.Task) {
 	g.disk = &carbonDisk{n: g.n}
-	g.carbon = apim.Start(time.Now(), g.disk, g.version)
+	g.carbon = apim.Start(time.Now(), g.disk, apim.Stock(g.version))
 	g.loads++
 	g.flushLog()
 

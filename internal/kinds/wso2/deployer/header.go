@@ -13,7 +13,7 @@ import (
 //	TID: [TENANT] [APPLICATION] [TIME] LEVEL {LOGGER} - MESSAGE              API Manager 3
 //	[TIME] LEVEL {LOGGER} - MESSAGE                                          Micro Integrator
 //
-// For other tenants than the super tenant, version 2 puts "@DOMAIN [TENANT] [AM]" before the level.
+// For other tenants than the super tenant, version 2 puts "USER@DOMAIN [TENANT] [AM]" before the level. The user may be empty.
 type header struct {
 	tenant, stamp, level, logger, message []byte
 }
@@ -38,7 +38,7 @@ func parseHeader(line []byte) (h header, ok bool) {
 	}
 
 	level, rest, hasLogger := bytes.Cut(rest, []byte(" {"))
-	if bytes.HasPrefix(level, []byte("@")) {
+	if bytes.IndexByte(level, '@') >= 0 {
 		level = level[bytes.LastIndexByte(level, ']')+1:]
 	}
 	h.level = bytes.TrimSpace(level)

@@ -2,9 +2,6 @@ package deployer
 
 import (
 	"cmp"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
@@ -18,8 +15,6 @@ const (
 	readTime = time.Second
 	// clockTick is by how much the time of a file may lag behind the clock.
 	clockTick = 12 * time.Millisecond
-	// saveTime is twice the interval at which the admin service writes its changes.
-	saveTime = 10 * time.Second
 	// restoreTime is how long a write-back may take after its line.
 	restoreTime = 5 * time.Second
 )
@@ -28,11 +23,11 @@ func (l *Ledger) hear(e Entry) {
 	id, p := l.Layout.locate(e)
 	switch e.Event {
 	case newProcess:
-		l.restartSilently(e.At)
+		l.restartSilently()
 	case Booting:
 		l.boot(e.At)
 	case Booted:
-		l.endStart(SuperTenant, e.At)
+		l.booted(e)
 	case TenantLoading:
 		l.beginStart(id, e.At)
 	case TenantLoaded:
@@ -53,7 +48,7 @@ func (l *Ledger) hear(e Entry) {
 // hearDeployer applies an entry of a poll. p is the file that it names, or "".
 func (l *Ledger) hearDeployer(id string, p manifest.Path, e Entry) {
 	t := l.tenant(id)
-	if e.At.Sub(t.Active) >= idleTime && t.CAR == "" {
+	if e.At.Sub(t.Active) >= l.idleTime() && t.CAR == "" {
 		t.PollBegan = e.At
 	}
 	t.Active = e.At
@@ -63,27 +58,26 @@ func (l *Ledger) hearDeployer(id string, p manifest.Path, e Entry) {
 	case Deployed:
 		t.Deployed = true
 		t.Spoke = e.At
-		l.dropEcho(key, e.At)
+		l.overtakeSave(key, e)
+		l.noteConfirmed(p)
 		l.deployed(p, e.At)
-		if l.Files[t.CAR] != nil {
-			t.notePacked(e)
-		}
+		l.notePacked(t, id, e)
 	case Undeployed:
 		t.Spoke = e.At
-		l.dropEcho(key, e.At)
-		l.undeployed(key, e.Kind == CARs)
+		l.overtakeSave(key, e)
+		l.undeployed(l.namedBy(id, p, e), e)
 		l.noteUnpacked(t, key, e)
 	case CARBegun:
-		t.CAR, t.CARBegan = p, e.At
-		t.CARLeftOver = slices.Contains(slices.Collect(maps.Values(t.Packed)), p)
+		t.beginCAR(p, e.At)
 	case CARDeployed:
 		t.Spoke = e.At
-		l.deployed(t.CAR, t.CARBegan)
-		t.CAR = ""
+		if !e.Unannounced { // there, silence may be a slow deployment, and an offer would take the CAR's APIs away again
+			l.noteConfirmed(t.CAR)
+		}
+		l.deployed(l.endCAR(id, p, e))
 	case Failed:
-		if e.Kind == CARs && t.CAR != "" {
-			p, e.At = t.CAR, t.CARBegan
-			t.CAR = ""
+		if e.Kind == CARs {
+			p, e.At = l.endCAR(id, p, e)
 		}
 		l.failed(p, e)
 		if l.writesBackUnannounced(p, e) {
@@ -96,39 +90,6 @@ func (l *Ledger) hearDeployer(id string, p manifest.Path, e Entry) {
 	case PollFailed:
 		t.CAR = ""
 		l.pollFailed(id, e)
-	}
-}
-
-// notePacked remembers an API that a CAR has brought.
-func (t *tenant) notePacked(e Entry) {
-	if e.Kind != "api" || len(t.Packed) >= maxNames {
-		return
-	}
-	if t.Packed == nil {
-		t.Packed = map[string]manifest.Path{}
-	}
-	t.Packed[e.Name] = t.CAR
-}
-
-// noteUnpacked refuses the deletion of a CAR that has left an API behind, as 2.6.0 does with one that has a version.
-func (l *Ledger) noteUnpacked(t *tenant, key string, e Entry) {
-	switch e.Kind {
-	case "api":
-		delete(t.Packed, e.Name)
-	case CARs:
-		for _, car := range t.Packed {
-			if slices.Contains(l.withName(key), car) && l.Files[car].Gone() {
-				l.Files[car].Memory = present
-				l.Files[car].refuse(refusal{Blameless: true})
-			}
-		}
-	}
-}
-
-// dropEcho forgets what looked like a save, and was the dependency tracker's line for the deployer's own work.
-func (l *Ledger) dropEcho(key string, at time.Time) {
-	if s := l.Saves[key]; s != nil && at.Sub(s.First) < 2*readTime {
-		delete(l.Saves, key)
 	}
 }
 
@@ -158,7 +119,7 @@ func (l *Ledger) deployed(p manifest.Path, at time.Time) {
 	f.Memory = present
 	f.Runs = ""
 	f.Refusal = nil
-	f.Stuck, f.Behind = false, false
+	f.Stuck, f.Behind, f.Taken = false, false, false
 	f.Missed = true
 	if !f.Open.IsZero() && !at.Before(f.Since) {
 		f.Open = f.Noticed // the earlier changes have their answer
@@ -168,12 +129,26 @@ func (l *Ledger) deployed(p manifest.Path, at time.Time) {
 	}
 }
 
-func (l *Ledger) undeployed(key string, isCAR bool) {
-	for _, p := range l.withName(key) {
+// namedBy returns the files that an entry may be about. p is the one that it names, or "".
+func (l *Ledger) namedBy(id string, p manifest.Path, e Entry) []manifest.Path {
+	if l.Files[p] != nil {
+		return []manifest.Path{p}
+	}
+	if e.Name == "" {
+		return nil
+	}
+	return l.withName(nameKey(id, e.Kind, e.Name))
+}
+
+func (l *Ledger) undeployed(paths []manifest.Path, e Entry) {
+	for _, p := range paths {
 		switch f := l.Files[p]; {
 		case f.Gone():
 			f.unloaded()
-		case l.ahead[p], f.Queued && (isCAR || !f.isRunning()): // a changed CAR, or a file that was missing for a while
+		case l.ahead[p], f.Queued && (e.Kind == CARs || !f.isRunning()): // a changed CAR, or a file that was missing for a while
+			if e.Unannounced && !l.ahead[p] {
+				f.takeUp(e.At)
+			}
 			f.Memory = absent
 			f.Runs = ""
 			l.await(f)
@@ -188,7 +163,7 @@ func (l *Ledger) hadReasonToRead(p manifest.Path, at time.Time) bool {
 		return true
 	}
 	byStart := f.Unlisted || !l.tenantOf(p).Starting.IsZero() || at.Sub(l.Process) < longestStep
-	byLongPoll := at.Sub(f.Since) < longestStep
+	byLongPoll := at.Sub(f.Since) < l.longestWait()
 	return !f.isRunning() && (byStart || byLongPoll)
 }
 
@@ -197,6 +172,7 @@ func (l *Ledger) failed(p manifest.Path, e Entry) {
 	if f == nil || !l.hadReasonToRead(p, e.At) {
 		return
 	}
+	f.Taken = false
 	l.dropEcho(l.keyOf(p), e.At)
 
 	if e.Kind == CARs {
@@ -290,7 +266,7 @@ func (l *Ledger) pollFailed(id string, e Entry) {
 	began := l.tenant(id).PollBegan
 	var suspects []manifest.Path
 	for p, f := range l.filesOf(id) {
-		isOld := f.Open.IsZero() && began.Sub(f.Since) > time.Minute
+		isOld := f.Open.IsZero() && began.Sub(f.Since) > max(time.Minute, 2*l.pollTime())
 		if f.Gone() || !f.Queued || f.isAnswered() || isOld {
 			continue
 		}
@@ -339,126 +315,4 @@ func (l *Ledger) mayHaveCaused(p manifest.Path, e Entry) bool {
 		return l.in.Mentions(p, e.Culprit)
 	}
 	return l.isAboutDisk(p, e.At)
-}
-
-// hearTracker applies an entry that names an artifact, and no file.
-func (l *Ledger) hearTracker(id string, e Entry) {
-	if (id == SuperTenant) != l.Layout.HasSuperTenant() {
-		return
-	}
-	t, key := l.tenant(id), nameKey(id, e.Kind, e.Name)
-	if t.Starting.IsZero() {
-		l.noteSave(key, e)
-		return
-	}
-
-	t.Spoke = e.At
-	p, f := l.onlyWithName(key)
-	if f == nil || e.Event == Removed {
-		return
-	}
-	f.Memory = present
-	rested := !f.Since.After(t.Starting) || e.At.Sub(f.Since) >= readTime
-	if rested && !l.ahead[p] {
-		writeBack := f.Refusal // no other refusal outlasts a start
-		f.loaded()
-		f.Refusal = writeBack
-	}
-}
-
-// noteSave notes a change in memory, whose file is about to follow.
-func (l *Ledger) noteSave(key string, e Entry) {
-	p, f := l.onlyWithName(key)
-	if f == nil && e.Event == Removed { // the file has gone first
-		delete(l.Saves, key)
-		l.undeployed(key, false)
-		return
-	}
-	if f != nil && e.Event == Added && l.wasJustWritten(p, e.At) && !f.WriteBack.isNear(e.At) {
-		delete(l.Saves, key)
-		f.saved()
-		return
-	}
-
-	s := l.Saves[key]
-	if !s.explains(e.At) {
-		s = &save{First: e.At, Noticed: l.in.Now}
-	}
-	s.Last = lists.Earliest(e.At, s.First.Add(saveTime)) // lines alone keep nobody waiting for long
-	s.Removes = e.Event == Removed
-	if len(l.Saves) < maxNames {
-		l.Saves[key] = s
-	}
-}
-
-// restartSilently forgets what an earlier process has said. If the log tells about the start, those lines follow.
-func (l *Ledger) restartSilently(at time.Time) {
-	if l.tenant(SuperTenant).Booting { // the log has told already
-		return
-	}
-	for _, f := range l.Files {
-		f.forget()
-		if !f.Gone() {
-			f.Memory = perhaps
-		}
-	}
-	clear(l.Tenants)
-	clear(l.Saves)
-}
-
-func (l *Ledger) boot(at time.Time) {
-	l.Process = at
-	for _, f := range l.Files {
-		f.forget()
-	}
-	clear(l.Tenants)
-	clear(l.Saves)
-	*l.tenant(SuperTenant) = tenant{Starting: at, Booting: true}
-}
-
-// forget notes that the gateway has nothing of a tenant in memory.
-func (l *Ledger) forget(id string) {
-	for _, f := range l.filesOf(id) {
-		f.forget()
-	}
-	maps.DeleteFunc(l.Saves, func(key string, _ *save) bool { return strings.HasPrefix(key, id+"/") })
-	t := l.tenant(id)
-	*t = tenant{Booting: t.Booting}
-}
-
-func (f *file) forget() {
-	was := *f
-	*f = file{Version: was.Version, Known: was.Known, Memory: absent, Noticed: was.Noticed}
-	if !f.Gone() {
-		f.Open = was.Open
-	}
-	if was.Refusal != nil && was.Refusal.Restored { // the disk still lacks the refused version
-		f.Refusal = was.Refusal
-	}
-}
-
-func (l *Ledger) beginStart(id string, at time.Time) {
-	l.forget(id)
-	l.tenant(id).Starting = at
-}
-
-// endStart notes that a tenant has read all files. Its deployer takes those for loaded that have changed meanwhile.
-func (l *Ledger) endStart(id string, at time.Time) {
-	t := l.tenant(id)
-	if t.Starting.IsZero() {
-		return
-	}
-	for p, f := range l.filesOf(id) {
-		switch {
-		case f.isAnswered(), l.ahead[p]:
-		case f.Since.After(t.Starting), l.Layout.KindOf(p) == CARs && !t.Booting:
-			f.Missed, f.Queued = true, true
-			l.await(f)
-		default:
-			f.Unlisted = true
-			f.Memory = perhaps
-		}
-	}
-
-	*t = tenant{Spoke: t.Spoke, Deployed: t.Deployed, Packed: t.Packed, Active: at}
 }

@@ -48,6 +48,11 @@ func dirWhere(test func(synapseKind) bool) string {
 	return k.dir
 }
 
+// isNamedAtStart reports whether the log of a start names each artifact of a kind.
+func isNamedAtStart(kind string) bool {
+	return kind == CARs || dirWhere(func(k synapseKind) bool { return k.dir == kind && k.word != "" }) != ""
+}
+
 // Layout says where a tree lies in the product.
 type Layout struct {
 	Inside string // its path below the product's directory

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+	"github.com/gatesync/gatesync/internal/policy/artifact"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -40,6 +42,7 @@ type Input struct {
 	Deaf bool
 	// Process is when the gateway's process has written its pid file, or zero.
 	Process time.Time
+	Alive   bool // that process is known to run still
 	// Mentions reports whether a file names a class, or has an element of a name.
 	Mentions func(p manifest.Path, word string) bool
 	// HasValue reports whether an attribute in a file has a value.
@@ -48,12 +51,19 @@ type Input struct {
 
 // Ledger has what the gateway has said about the artifacts of one tree. It can be stored as JSON.
 type Ledger struct {
-	Layout Layout        `json:"-"`
-	Delay  time.Duration `json:"-"` // how long a change is waited for if no answer can be expected
+	Layout  Layout         `json:"-"`
+	Dialect carbon.Dialect `json:"-"`
+	Timers  carbon.Timers  `json:"-"`
+	Delay   time.Duration  `json:"-"` // how long a change is waited for if no answer can be expected
 
 	Files   map[manifest.Path]*file `json:"files"`
 	Tenants map[string]*tenant      `json:"tenants"`
-	Saves   map[string]*save        `json:"saves"` // by nameKey
+	Saves   map[string]*save        `json:"saves"`  // by nameKey
+	Losses  map[string]*loss        `json:"losses"` // likewise
+	// Confirms has the kinds of which the log has confirmed a file. Its silence about other kinds means nothing.
+	Confirms map[string]bool `json:"confirms"`
+	// Up is when the gateway has last said that it serves.
+	Up time.Time `json:"up,omitzero"`
 	// Process is Input.Process or the line of a start, whichever was last.
 	Process time.Time `json:"process,omitzero"`
 	// Progress is when the deployer last loaded a file for which somebody waited.
@@ -63,7 +73,7 @@ type Ledger struct {
 
 	in    Input
 	ahead map[manifest.Path]bool     // the files whose change in this step is not applied yet
-	named map[string][]manifest.Path // by nameKey; built when a step needs it
+	named map[string][]manifest.Path // by nameKey; nil until it is needed
 }
 
 // memory says whether the gateway has some version of an artifact.
@@ -90,6 +100,8 @@ type file struct {
 	Known string `json:"known,omitempty"` // the last name that it has had
 	// InPlace is set if the gateway can have written this version. It writes in place, and gatesync never does.
 	InPlace bool `json:"in_place,omitempty"`
+	// Found is set if this content was there before the first step. The gateway may have had it for long.
+	Found bool `json:"found,omitempty"`
 
 	// These say what the gateway has.
 	Memory  memory   `json:"memory,omitempty"`
@@ -98,6 +110,8 @@ type file struct {
 	// Stuck is set if the deployer has forgotten that the running artifact belongs to this file.
 	Stuck bool `json:"stuck,omitempty"`
 	Saved bool `json:"saved,omitempty"` // the admin service has written the version on the disk
+	// Served is set if the gateway ran this version until a start for which there are only lines of the log (starts.go).
+	Served bool `json:"served,omitempty"`
 
 	// These say what the deployer will do.
 	WriteBack writeBack `json:"write_back,omitzero"`
@@ -109,6 +123,8 @@ type file struct {
 	Unlisted bool `json:"unlisted,omitempty"`
 	// Raced is set if the deployer may have been reading the version before when this one came.
 	Raced bool `json:"raced,omitempty"`
+	// Taken is set if a poll has undeployed the earlier version of this CAR, so that its answer is sure to come.
+	Taken bool `json:"taken,omitempty"`
 	// Behind is set if a poll has failed before it answered for the file.
 	Behind bool `json:"behind,omitempty"`
 	// PollError is that failure, while the file has the same version. If it turns out to be stuck, it was the cause.
@@ -154,30 +170,31 @@ type tenant struct {
 	CAR         manifest.Path `json:"car,omitempty"` // the one that is being deployed
 	CARBegan    time.Time     `json:"car_began,omitzero"`
 	CARLeftOver bool          `json:"car_left_over,omitempty"` // an API of its earlier version still ran then
+	// Unpacked is the CAR from which an artifact was last deployed without an announcement.
+	Unpacked   manifest.Path `json:"unpacked,omitempty"`
+	UnpackedAt time.Time     `json:"unpacked_at,omitzero"`
 	// Packed has the CAR of each running API that came in one, by the API's name.
 	Packed map[string]manifest.Path `json:"packed,omitempty"`
 }
 
-// save is a change that the admin service has made in memory, and has yet to write.
-type save struct {
-	First   time.Time `json:"first"`
-	Last    time.Time `json:"last"`
-	Noticed time.Time `json:"noticed"`
-	Removes bool      `json:"removes,omitempty"`
-}
-
-// maxNames bounds the tenants and the saves, because lines alone create them.
+// maxNames bounds the tenants, the saves and the losses, because lines alone create them.
 const maxNames = 4096
 
-// NewLedger returns a ledger that knows nothing.
+// NewLedger returns a ledger that knows nothing, for a product with the stock timers.
 func NewLedger(layout Layout, delay time.Duration) *Ledger {
-	return &Ledger{Layout: layout, Delay: delay, Files: map[manifest.Path]*file{}, Tenants: map[string]*tenant{}, Saves: map[string]*save{}}
+	return &Ledger{
+		Layout: layout, Timers: carbon.StockTimers, Delay: delay,
+		Files: map[manifest.Path]*file{}, Tenants: map[string]*tenant{}, Saves: map[string]*save{}, Losses: map[string]*loss{},
+	}
 }
 
 // Step applies the changes of the files and the entries of the log in the order of their times.
 // It returns the files that need a new modification time, because the deployer has passed over them.
 func (l *Ledger) Step(in Input) (offer []manifest.Path) {
 	l.in = in
+	if l.Confirms == nil {
+		l.recallConfirmations()
+	}
 	if in.Gap {
 		for _, t := range l.Tenants {
 			if !t.Spoke.IsZero() {
@@ -188,7 +205,7 @@ func (l *Ledger) Step(in Input) (offer []manifest.Path) {
 	}
 
 	changes := l.expect(in.Changes)
-	for _, e := range l.withNewProcess(in.Entries) {
+	for _, e := range l.withNewProcess(l.withoutImitatedStarts(in.Entries)) {
 		if !l.isPlausible(e) {
 			continue
 		}
@@ -207,19 +224,8 @@ func (l *Ledger) Step(in Input) (offer []manifest.Path) {
 		l.Heard = in.Now
 	}
 	l.in = Input{Now: in.Now, Deaf: in.Deaf}
-	l.ahead, l.named = nil, nil
+	l.ahead = nil
 	return offer
-}
-
-// withNewProcess adds an entry for a restart, which the log may lack because of its level or a gap.
-func (l *Ledger) withNewProcess(entries []Entry) []Entry {
-	started := l.in.Process
-	if started.Sub(l.Process) < idleTime || started.After(l.in.Now) {
-		return entries
-	}
-	l.Process = started
-	earlier := lists.Count(entries, func(e Entry) bool { return e.At.Before(started) })
-	return slices.Insert(slices.Clone(entries), earlier, Entry{Event: newProcess, At: started})
 }
 
 // expect gives each changed file a record, and returns the changes in the order of their times.
@@ -238,6 +244,7 @@ func (l *Ledger) expect(changes []Change) (sorted []Change) {
 			continue
 		}
 		l.Files[c.Path] = &file{Known: c.Name}
+		l.index(c.Path)
 		if !l.Heard.IsZero() { // otherwise the file is new only to this ledger
 			l.Files[c.Path].Memory = absent
 		}
@@ -259,18 +266,24 @@ func (l *Ledger) change(c Change) {
 	delete(l.ahead, c.Path)
 	was := *f
 	if c.Name != "" && c.Name != f.Known {
+		l.unindex(c.Path)
 		f.Known = c.Name
-		l.named = nil
+		l.index(c.Path)
 	}
 	f.Version = c.Version
 	f.Queued = true
 	f.InPlace = c.Inode == was.Inode || was.Gone() && !c.Received
 
 	key := l.keyOf(c.Path)
-	saving := l.Saves[key].explains(c.Since)
+	saving := l.explains(l.Saves[key], c.Since)
 	restoring := f.WriteBack.explains(c.Since)
 	isWhole := c.Name != ""
 	wasAway := l.in.Now.Sub(l.Heard) > restoreTime // the inode may be that of a version which no look has found
+	isOffer := c.Digest == was.Digest && artifact.IsOffer(was.MTime, c.MTime)
+	if !isOffer && !(saving && f.InPlace) { // a user has dealt with the file
+		delete(l.Losses, key)
+	}
+
 	switch {
 	case c.Gone():
 		l.newContent(f, was)
@@ -283,8 +296,7 @@ func (l *Ledger) change(c Change) {
 			f.restored()
 		}
 	case saving && f.InPlace && isWhole && !l.Saves[key].Removes:
-		delete(l.Saves, key)
-		f.saved()
+		l.saveWritten(key, c.Path)
 	case c.Digest != was.Digest:
 		l.newContent(f, was)
 		f.Missed = f.Missed || saving || restoring
@@ -310,13 +322,13 @@ func (l *Ledger) change(c Change) {
 // newContent begins the wait for the gateway's answer.
 func (l *Ledger) newContent(f *file, was file) {
 	mayHaveRead := !was.Since.IsZero() && !was.isAnswered()
-	if mayHaveRead && !f.Stuck {
+	if mayHaveRead && !f.Stuck && l.Timers.HotDeployment {
 		f.Runs = ""
 	}
 	stillRaced := was.Raced && f.Since.Sub(was.Since) < readTime // as when a look has found the file half written
 	mayBeReading := mayHaveRead || was.Queued                    // it reads a touched file again, whatever it has answered before
 	f.Raced = mayBeReading && was.Name != "" || stillRaced
-	if f.Gone() && mayHaveRead && f.Memory == absent {
+	if f.Gone() && mayHaveRead && f.Memory == absent && l.Timers.HotDeployment {
 		f.Memory = perhaps
 	}
 	f.Refusal = nil
@@ -326,7 +338,8 @@ func (l *Ledger) newContent(f *file, was file) {
 		f.EarlierError = was.Refusal.Error // this change may be the beginning of its write-back
 	}
 	f.Missed = f.Skips
-	f.Unlisted = false
+	f.Unlisted, f.Served, f.Taken = false, false, false
+	f.Found = l.Heard.IsZero()
 	f.Offers = 0
 	f.Noticed = l.in.Now
 
@@ -337,9 +350,6 @@ func (l *Ledger) newContent(f *file, was file) {
 }
 
 func (l *Ledger) await(f *file) { f.Open = cmp.Or(f.Open, l.in.Now) }
-
-// explains reports whether a write at some time may be that of a save, which may be nil.
-func (s *save) explains(write time.Time) bool { return s != nil && write.Sub(s.Last) < saveTime }
 
 // explains reports whether a write at some time may be the announced one.
 func (w writeBack) explains(write time.Time) bool { return !w.Done && w.isNear(write) }
@@ -358,13 +368,14 @@ func (f *file) isAnswered() bool { return f.isRunning() || f.Refusal != nil }
 
 // loaded notes that the gateway runs the version on the disk.
 func (f *file) loaded() {
-	*f = file{Version: f.Version, Known: f.Known, Memory: present, Runs: f.Digest}
+	*f = file{Version: f.Version, Known: f.Known, Found: f.Found, Memory: present, Runs: f.Digest}
 }
 
 // saved is loaded for a version that the gateway has written.
 func (f *file) saved() {
 	was := *f
 	f.loaded()
+	f.Found = false
 	f.Stuck = was.Stuck
 	f.Raced = was.Raced // the deployer's next line may show that this was its own work on the version before
 	f.Noticed = was.Noticed
@@ -384,34 +395,6 @@ func (f *file) restored() {
 // unloaded notes that the gateway has dropped the artifact of a deleted file.
 func (f *file) unloaded() {
 	*f = file{Version: f.Version, Known: f.Known, Memory: absent, Skips: f.Skips}
-}
-
-func nameKey(tenant, kind, name string) string { return tenant + "/" + kind + "/" + name }
-
-func (l *Ledger) keyOf(p manifest.Path) string {
-	id, _ := l.Layout.split(p)
-	return nameKey(id, l.Layout.KindOf(p), l.Files[p].Known)
-}
-
-// withName returns the files of an artifact's name.
-func (l *Ledger) withName(key string) []manifest.Path {
-	if l.named == nil {
-		l.named = map[string][]manifest.Path{}
-		for p := range l.Files {
-			key := l.keyOf(p)
-			l.named[key] = append(l.named[key], p)
-		}
-	}
-	return l.named[key]
-}
-
-// onlyWithName returns the one file on the disk that has a name, or nil. A name says nothing about either of two.
-func (l *Ledger) onlyWithName(key string) (manifest.Path, *file) {
-	paths := lists.Filter(l.withName(key), func(p manifest.Path) bool { return !l.Files[p].Gone() || l.ahead[p] })
-	if len(paths) != 1 {
-		return "", nil
-	}
-	return paths[0], l.Files[paths[0]]
 }
 
 func (l *Ledger) tenant(id string) *tenant {

@@ -204,12 +204,16 @@ func TestRandomWork(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			version := []string{"2.6.0", "3.1.0"}[seed%2]
-			s := running(t, version, files[1:]...)
+			settings := apim.Stock(version)
+			if seed%3 == 0 {
+				settings = withTimers(settings, []time.Duration{time.Second, time.Minute}[r.IntN(2)])
+			}
+			s := runningWith(t, settings, files[1:]...)
 			for range 20 {
-				s.actRandomly(r, version, files[r.IntN(len(files))])
+				s.actRandomly(r, settings, files[r.IntN(len(files))])
 			}
 
-			s.pass(2 * time.Minute)
+			s.pass(max(2*time.Minute, 8*settings.Poll))
 			for p, content := range s.content {
 				it, served := s.itemAt(p), s.gateway.Serves()["server/"+string(p)]
 				if it.State == artifact.Pending || served != strings.TrimPrefix(content, apim.Reprint) && it.State != artifact.Refused {
@@ -222,7 +226,7 @@ func TestRandomWork(t *testing.T) {
 
 var seeds = flag.Int("seeds", 50, "how many seeds TestRandomWork runs")
 
-func (s *site) actRandomly(r *rand.Rand, version, file string) {
+func (s *site) actRandomly(r *rand.Rand, settings apim.Settings, file string) {
 	text := []string{"v1", "v2", "v3", "v4", "", apim.Missing, apim.Invalid}[r.IntN(7)]
 	pause := []time.Duration{tick, time.Second, 3 * time.Second, 10 * time.Second, 20 * time.Second}[r.IntN(5)]
 	action := []string{"place", "place", "place", "place", "place", "save", "save", "restart", "stop the daemon"}[r.IntN(9)]
@@ -232,7 +236,7 @@ func (s *site) actRandomly(r *rand.Rand, version, file string) {
 	case action == "save" && file != capp:
 		s.save(fmt.Sprint("v", r.IntN(4)), file)
 	case action == "restart":
-		s.restart(version)
+		s.restartWith(settings)
 	case action == "stop the daemon":
 		s.reopen()
 		s.unwatched(pause)

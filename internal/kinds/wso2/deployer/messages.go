@@ -2,8 +2,11 @@ package deployer
 
 import (
 	"bytes"
+	"path"
 	"regexp"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // This file has the words of the product. A message counts only if it comes from its own logger and begins the record.
@@ -17,7 +20,7 @@ var (
 	malformedMessage = regexp.MustCompile(`^Deployment of synapse artifact failed\. Error parsing `)
 	restoringMessage = regexp.MustCompile(`^Restoring the (?:existing )?artifact into the file : (.+)$`)
 	// unpackedCAR matches the place to which a CAR is unpacked. Its name follows the time in milliseconds.
-	unpackedCAR = regexp.MustCompile(`/tmp/carbonapps/[^/]+/\d{13}([^/]+\.car)/`)
+	unpackedCAR = regexp.MustCompile(`/tmp/carbonapps/[^/]+/(\d{13})([^/]+\.car)(?:/|$)`)
 
 	// trackerMessage does not match the artifacts of a CAR, because the name of the CAR follows there.
 	trackerMessage = regexp.MustCompile(`^([\w ]+?) : (.+) was +(added|updated|removed) (?:to|from) the Synapse configuration successfully$`)
@@ -25,20 +28,36 @@ var (
 	carBegunMessage   = regexp.MustCompile(`^Deploying Carbon Application : (.+\.car)\.\.\.$`)
 	carEndedMessage   = regexp.MustCompile(`^Successfully (Deployed|Undeployed) Carbon Application : (.+?) ?(?:\{[^}]*\})?$`)
 	carIgnoredMessage = regexp.MustCompile(`^No artifacts found|^Some dependencies were not satisfied|already exists`)
+
+	// These come from Micro Integrator's CappDeployer.
+	cappEndedMessage  = regexp.MustCompile(`^Successfully (Deployed|undeployed) Carbon Application : (.+?) ?(?:\{[^}]*\})?$`)
+	cappFaultyMessage = regexp.MustCompile(`^Undeploying Faulty Carbon Application On : (.+\.car)$`)
+	cappFailedMessage = regexp.MustCompile(`^(?:Error occurred while deploying the Carbon application ?:|` +
+		`Error while (?:deploying carbon application|retrying deployment of carbon application:)|` +
+		`No artifacts found to be deployed in this server\. Ignoring Carbon Application :) (.+?\.car)(?:\.? .*|\.)?$`)
+	cappIncompleteMessage = regexp.MustCompile(`^(Some dependencies were not satisfied in cApp: ?(.+?))(?:\.? ?Check whether .*?: (.*))?$`)
 )
 
-// milestones has the messages that are recognized by their beginning. The rest of each becomes Entry.File.
-var milestones = map[string]struct {
+// milestone is a message that is recognized by its beginning. The rest becomes Entry.File.
+type milestone struct {
 	event  Event
 	prefix string
-}{
-	"CarbonCoreActivator":              {Booting, "Starting WSO2 Carbon"},
-	"StartupFinalizerServiceComponent": {Booted, "WSO2 Carbon started in"},
-	"CarbonServerManager":              {halting, "Shutting down "},
-	"MultiXMLConfigurationBuilder":     {TenantLoading, "Building synapse configuration from the synapse artifact repository at : "},
-	"SynapseConfigurationBuilder":      {TenantLoaded, "Loaded Synapse configuration from the artifact repository at : "},
-	"TenantAxisUtils":                  {TenantUnloaded, "Starting to clean tenant"},
-	"CarbonDeploymentSchedulerTask":    {PollFailed, "Error while running deployment scheduler"},
+}
+
+// shutdown has the lines of a stop in good order. The ports close between them.
+var shutdown = []milestone{{halting, "Shutdown hook triggered"}, {halting, "Gracefully shutting down "}, {halting, "Shutting down "}}
+
+// milestones has them by the class of their logger.
+var milestones = map[string][]milestone{
+	"CarbonCoreActivator":              {{Booting, "Starting WSO2 Carbon"}},
+	"StartupFinalizerServiceComponent": {{Booted, "WSO2 Carbon started in"}},
+	"StartupFinalizer":                 {{Booted, "WSO2 Micro Integrator started in"}},
+	"CarbonServerManager":              shutdown,
+	"CoreServerInitializer":            shutdown,
+	"MultiXMLConfigurationBuilder":     {{TenantLoading, "Building synapse configuration from the synapse artifact repository at : "}},
+	"SynapseConfigurationBuilder":      {{TenantLoaded, "Loaded Synapse configuration from the artifact repository at : "}},
+	"TenantAxisUtils":                  {{TenantUnloaded, "Starting to clean tenant"}},
+	"CarbonDeploymentSchedulerTask":    {{PollFailed, "Error while running deployment scheduler"}},
 }
 
 // factories begins the loggers that name the cause of a refusal.
@@ -74,15 +93,17 @@ func entryOf(h header) Entry {
 		return failureEntry(h.text())
 	case "ApplicationManager":
 		return carEntry(h.text(), string(h.level) == "ERROR")
+	case "CappDeployer":
+		return cappEntry(h.text())
 	case "DeploymentEngine":
 		return Entry{Event: Working}
 	}
 	if bytes.HasSuffix(class, []byte("Deployer")) {
 		return deployerEntry(dirOfDeployer(string(class)), h.text())
 	}
-	if m, ok := milestones[string(class)]; ok {
+	for _, m := range milestones[string(class)] {
 		if rest, ok := strings.CutPrefix(h.text(), m.prefix); ok {
-			return Entry{Event: m.event, File: rest}
+			return Entry{Event: m.event, File: rest, Unannounced: string(class) == "StartupFinalizer"}
 		}
 	}
 	return Entry{}
@@ -116,10 +137,23 @@ func failureEntry(text string) Entry {
 	if m == nil {
 		return Entry{Event: Working}
 	}
-	if car := unpackedCAR.FindStringSubmatch(m[1]); car != nil {
-		return Entry{Event: Failed, Kind: CARs, File: car[1]}
+	if car, at := unpackedFrom(m[1]); car != "" {
+		return Entry{Event: Failed, Kind: CARs, File: car, Unpacked: at}
 	}
 	return Entry{Event: Failed, File: m[1], OfUpdate: strings.HasPrefix(text, "Update "), Malformed: malformedMessage.MatchString(text)}
+}
+
+// unpackedFrom returns the CAR from which a path of the log was unpacked, or "", and when the deployer began to read it.
+func unpackedFrom(file string) (car string, at time.Time) {
+	if !strings.Contains(file, ".car") { // much quicker than the pattern
+		return "", time.Time{}
+	}
+	m := unpackedCAR.FindStringSubmatch(file)
+	if m == nil {
+		return "", time.Time{}
+	}
+	milliseconds, _ := strconv.ParseInt(m[1], 10, 64) // the pattern has matched 13 digits
+	return m[2], time.UnixMilli(milliseconds + 1)
 }
 
 func trackerEntry(text string) Entry {
@@ -136,6 +170,7 @@ func trackerEntry(text string) Entry {
 	if m[3] == "removed" {
 		e.Event = Removed
 	}
+	e.OfUpdate = m[3] == "updated"
 	return e
 }
 
@@ -152,6 +187,34 @@ func carEntry(text string, isError bool) Entry {
 	if isError || carIgnoredMessage.MatchString(text) {
 		e := Entry{Event: Failed, Kind: CARs}
 		e.setError(text)
+		return e
+	}
+	return Entry{Event: Working}
+}
+
+// cappEntry is carEntry for Micro Integrator. An error without a file is followed by one that has it.
+func cappEntry(text string) Entry {
+	e := Entry{Event: Failed, Kind: CARs, Unannounced: true}
+	if m := cappEndedMessage.FindStringSubmatch(text); m != nil {
+		e.Event, e.Name = Undeployed, m[2]
+		if m[1] == "Deployed" {
+			e.Event = CARDeployed
+		}
+		return e
+	}
+	if m := cappFaultyMessage.FindStringSubmatch(text); m != nil {
+		e.Event, e.File = Undeployed, path.Base(m[1])
+		return e
+	}
+	if m := cappFailedMessage.FindStringSubmatch(text); m != nil {
+		e.File = path.Base(m[1])
+		e.setError(text)
+		return e
+	}
+	if m := cappIncompleteMessage.FindStringSubmatch(text); m != nil {
+		e.Name = m[2]
+		e.File, e.Unpacked = unpackedFrom(m[3])
+		e.setError(m[1])
 		return e
 	}
 	return Entry{Event: Working}

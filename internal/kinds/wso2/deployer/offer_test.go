@@ -138,3 +138,74 @@ func TestAQuotedValueBlamesOneFileAtMost(t *testing.T) {
 		s.want("api/b", artifact.Pending, 0)
 	}
 }
+
+func TestOnlyAKindThatTheLogHasConfirmedIsOffered(t *testing.T) {
+	s := running(t, "2.6.0", "api/a", "api/b")
+	s.place(apim.Missing, "api/a")
+	s.place("v2", "api/b", "sequences/s")
+	s.pass(2 * time.Minute)
+	s.want("api/b", artifact.Runs, 1)
+	s.want("sequences/s", artifact.Unconfirmed, 0, "touch the file")
+}
+
+func TestALedgerOfTheLastReleaseStillOffers(t *testing.T) {
+	s := running(t, "2.6.0", "api/a", "api/b")
+	s.ledger.Confirms = nil
+	s.reopen()
+	s.place(apim.Missing, "api/a")
+	s.place("v2", "api/b")
+	s.pass(time.Minute)
+	s.want("api/b", artifact.Runs, 1)
+}
+
+// The directory has just been copied, and the log has nothing about the start.
+func TestAFileFromBeforeTheFirstStepIsNotOffered(t *testing.T) {
+	s := running(t, "2.6.0", "api/old", "api/a")
+	s.unwatched(10 * time.Minute)
+	s.ledger = NewLedger(s.ledger.Layout, s.ledger.Delay)
+	for p, v := range s.versions {
+		v.Since = s.now
+		s.changed[p] = Change{Path: p, Version: v}
+	}
+	s.step()
+
+	s.place("v2", "api/a")
+	s.pass(2 * time.Minute)
+	s.want("api/a", artifact.Runs, 0)
+	s.want("api/old", artifact.Unconfirmed, 0)
+}
+
+// withTimers returns settings with another poll, and with the short pause that goes with a quick one.
+func withTimers(settings apim.Settings, poll time.Duration) apim.Settings {
+	if poll < settings.Poll {
+		settings.Pause, settings.Write = tick, tick
+	}
+	settings.Poll = poll
+	return settings
+}
+
+func TestASlowPollIsWaitedFor(t *testing.T) {
+	s := runningWith(t, withTimers(apim.Stock("2.6.0"), 7*time.Minute), "api/a")
+	s.place("v2", "api/a")
+	s.pass(6 * time.Minute)
+	s.want("api/a", artifact.Pending, 0)
+	s.pass(90 * time.Second)
+	s.want("api/a", artifact.Runs, 0)
+}
+
+func TestAQuickPollGetsItsOfferSoon(t *testing.T) {
+	s := runningWith(t, withTimers(apim.Stock("2.6.0"), time.Second), "api/a", "api/b")
+	s.place(apim.Missing, "api/a")
+	s.place("v2", "api/b")
+	s.pass(8 * time.Second)
+	s.want("api/b", artifact.Runs, 1)
+}
+
+func TestALongPauseEndsNoPoll(t *testing.T) {
+	settings := apim.Stock("2.6.0")
+	settings.Pause = 30 * time.Second
+	s := runningWith(t, settings, "api/a", "api/b", "api/c")
+	s.place("v2", "api/a", "api/b", "api/c")
+	s.pass(2 * time.Minute)
+	s.want("api/c", artifact.Runs, 0)
+}

@@ -18,12 +18,12 @@ type Event uint8
 const (
 	Working        Event = iota + 1 // a deployer does something else
 	Deployed                        // File, Kind, Name
-	Undeployed                      // Kind, Name
+	Undeployed                      // Kind, Name; File instead of the name for a CAR that was refused
 	Failed                          // File, Error, Duplicate, OfUpdate, Malformed; Kind for a CAR, whose File may be empty
 	Restoring                       // File: the deployer is about to write the running version into it
 	Restored                        // Kind, Name: it has done so
 	PollFailed                      // Error; Kind and Culprit if they are known
-	Added                           // Kind, Name: by the deployer, by the admin service or at a start
+	Added                           // Kind, Name, OfUpdate: by the deployer, by the admin service or at a start
 	Removed                         // Kind, Name: likewise
 	CARBegun                        // File, Kind
 	CARDeployed                     // Name
@@ -46,9 +46,12 @@ type Entry struct {
 	Name   string // of the artifact
 	File   string // as the log has it
 
+	Unannounced bool      // the line is Micro Integrator's, which does not say when it begins with a CAR
+	Unpacked    time.Time // when the deployer began to read the CAR that has failed, if the line shows that
+
 	Error     string // Java's, in one line
 	Duplicate bool   // the error says that the name is in use
-	OfUpdate  bool   // the deployer has an earlier version, which it then writes back
+	OfUpdate  bool   // the gateway had an earlier version; after a failure it writes that back
 	Malformed bool   // the file is no XML
 	Culprit   string // a text that the refused file contains
 	Unrelated bool   // the stack shows that no update of an artifact has failed
@@ -90,6 +93,9 @@ func (p *Parser) Take() (entries []Entry, lost bool) {
 // Empty reports whether Take would return no entry.
 func (p *Parser) Empty() bool { return len(p.entries) == 0 }
 
+// Entries returns what Take would return. The caller must not change it.
+func (p *Parser) Entries() []Entry { return p.entries }
+
 // Has reports whether Take would return an entry of one of some events.
 func (p *Parser) Has(events ...Event) bool {
 	return slices.ContainsFunc(p.entries, func(e Entry) bool { return slices.Contains(events, e.Event) })
@@ -130,9 +136,11 @@ func (p *Parser) parse(line []byte, zone func() time.Duration) {
 		p.causeAt = e.At
 		return
 	case e.Event == halting:
-		p.Halted = e.At
+		if e.At.Sub(p.Halted) > longestStep { // otherwise it is a further line of the same shutdown
+			p.Halted = e.At
+		}
 		return
-	case e.Event == Booting || e.Event == Deployed:
+	case e.Event == Booting, e.Event == Booted, e.Event == Deployed, e.Event == CARDeployed:
 		p.Halted = time.Time{}
 	case e.Event == Failed || e.Event == PollFailed:
 		if e.At.Sub(p.causeAt).Abs() < causeTime {

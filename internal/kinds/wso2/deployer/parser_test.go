@@ -37,6 +37,7 @@ func TestLayoutsOfTheLog(t *testing.T) {
 		{"TID: [-1234] [] " + stamp + " INFO " + byAPIs + " -  " + updated + " " + byAPIs, SuperTenant},
 		{"TID: [7] [app] " + stamp + " INFO " + byAPIs + " - " + updated, "7"},
 		{"TID: [7] [] " + stamp + "@shop.example [7] [AM] INFO " + byAPIs + " -  " + updated + " " + byAPIs, "7"},
+		{"TID: [7] [] " + stamp + "ann@shop.example@shop.example [7] [AM] INFO " + byAPIs + " -  " + updated + " " + byAPIs, "7"},
 		{"TID: [] [] " + stamp + "[4f-2a]  INFO " + byAPIs + " - " + updated, SuperTenant},
 		{stamp + " INFO {APIDeployer} - " + updated, SuperTenant},
 	} {

@@ -187,7 +187,7 @@ func replay(t *testing.T, file string) []Entry {
 		matches := servedAnswer.FindAllStringSubmatch(served, -1)
 		served = strings.Join(lists.Map(matches, func(m []string) string { return m[1] + "=" + m[2] }), " ")
 		refused := s.judge(i+1, served)
-		withinPoll := s.now.Sub(s.ledger.tenant(SuperTenant).Active) < updateTime && slices.Contains([]int{2, 4, 8}, i+1)
+		withinPoll := s.now.Sub(s.ledger.tenant(SuperTenant).Active) < s.ledger.Timers.Pause && slices.Contains([]int{2, 4, 8}, i+1)
 		if want := recordedSteps[i]; !withinPoll && (served != want.served || refused != want.refused) {
 			t.Errorf("step %d: served %q and refused %q, want %+v", i+1, served, refused, want)
 		}
@@ -195,6 +195,7 @@ func replay(t *testing.T, file string) []Entry {
 	s.want("api/a", artifact.Refused, 0, "serves no version", "Error loading class : com.example.Missing")
 	s.want("proxy-services/px1", artifact.Refused, 0, "written that back")
 	s.want(shop, artifact.Runs, 0)
+	s.wantLost()
 	return s.heard
 }
 

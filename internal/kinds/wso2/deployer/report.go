@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 	"time"
 
@@ -32,21 +31,11 @@ func (l *Ledger) VersionOf(p manifest.Path) Version {
 	return Version{}
 }
 
-// Drop forgets a file that no longer belongs to the tree.
-func (l *Ledger) Drop(p manifest.Path) { delete(l.Files, p) }
-
-// BeingWritten returns the files that the admin service is about to write. No event may report that on a mount.
-func (l *Ledger) BeingWritten() []manifest.Path {
-	if len(l.Saves) == 0 {
-		return nil
-	}
-	return lists.Filter(slices.Collect(maps.Keys(l.Files)), l.isSaving)
-}
-
 // AtRest reports whether a step without entries and changes would change no state.
 func (l *Ledger) AtRest() bool {
+	polls := !l.in.Deaf && l.Timers.HotDeployment
 	for _, f := range l.Files {
-		if f.Queued && !l.in.Deaf || !f.Open.IsZero() || l.isFreshWriteBack(f) {
+		if f.Queued && polls || !f.Open.IsZero() || l.isFreshWriteBack(f) {
 			return false
 		}
 	}
@@ -55,7 +44,7 @@ func (l *Ledger) AtRest() bool {
 			return false
 		}
 	}
-	return len(l.Saves) == 0
+	return len(l.Saves) == 0 && len(l.Losses) == 0
 }
 
 // Speaks reports whether the log has shown that it reports the deployer's successes.
@@ -96,6 +85,9 @@ func (l *Ledger) Report(committed func(manifest.Path) Committed) (r artifact.Rep
 	r.Running = make(map[manifest.Path]string, len(l.Files))
 	for _, s := range l.Saves {
 		r.Saving = earlier(r.Saving, s.Noticed)
+	}
+	for _, lost := range l.Losses {
+		r.Add(lost.item())
 	}
 	for p, f := range l.Files {
 		it := l.itemOf(p, f, committed)
@@ -138,6 +130,8 @@ func (l *Ledger) itemOf(p manifest.Path, f *file, committed func(manifest.Path) 
 		it.State, it.Why = artifact.Pending, "the gateway has yet to write a change that was made through it"
 	case f.WriteBack.explains(l.in.Now):
 		it.State, it.Why = artifact.Pending, "the gateway is about to write the running version back"
+	case f.Served && r != nil:
+		it.State, it.Why = artifact.Unconfirmed, "the gateway's log has lines of a start, which do not account for all files that it ran"
 	case l.isRefused(f, c):
 		it.State, it.Output = artifact.Refused, r.Error
 		it.Why, it.Advice = f.consequences()
@@ -149,12 +143,17 @@ func (l *Ledger) itemOf(p manifest.Path, f *file, committed func(manifest.Path) 
 		it.State, it.Advice = artifact.Stuck, restartAdvice
 		it.Why = "It serves this version, and would load it at a restart. Since a refused update it ignores changes and the deletion."
 	case f.isRunning():
+	case l.needsRestart(f):
+		it = it.UntilRestart()
 	case !f.Open.IsZero() && l.expectsAnswer(t, f):
 		it.State, it.Why = artifact.Pending, "the gateway has yet to load it"
 	default:
 		it.State, it.Why = artifact.Unconfirmed, "the gateway's log has no line about this version"
 		if !l.Layout.HasSuperTenant() && t.Spoke.IsZero() {
 			it.Why = "the gateway's log does not show that the tenant is loaded"
+		}
+		if f.Missed && !f.Queued && !f.Gone() {
+			it.Why += "; if the gateway does not serve it, touch the file"
 		}
 	}
 	return it

@@ -5,23 +5,14 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
 	"github.com/gatesync/gatesync/manifest"
 )
 
 // This file decides what the silence of the log means.
 
-const (
-	// pollTime is the pause between two polls, and a margin.
-	pollTime = 18 * time.Second
-	// updateTime is how long the deployer sleeps after its line about an update.
-	updateTime = 2 * time.Second
-	// idleTime is the silence after which a poll has ended. It is shorter than the pause, so the next poll finds an offer.
-	idleTime = 10 * time.Second
-	// longestStep bounds the wait for the end of a start or of a CAR, and for a file that never rests.
-	longestStep = 5 * time.Minute
-	// MaxOffers is how often one version of a file is offered again.
-	MaxOffers = 4
-)
+// MaxOffers is how often one version of a file is offered again.
+const MaxOffers = 4
 
 // review ends the waits that have had their time, and returns the files to offer again.
 func (l *Ledger) review() (offer []manifest.Path) {
@@ -35,6 +26,7 @@ func (l *Ledger) review() (offer []manifest.Path) {
 		}
 	}
 	l.expireSaves()
+	l.believeWholeStarts()
 
 	for p, f := range l.Files {
 		if l.reviewFile(p, f) {
@@ -43,37 +35,21 @@ func (l *Ledger) review() (offer []manifest.Path) {
 			offer = append(offer, p)
 		}
 		// A late line may still name a deleted file. One that is served stays until the restart.
-		if f.Gone() && f.Refusal == nil && f.Open.IsZero() && now.Sub(f.Since) > longestStep {
-			delete(l.Files, p)
+		if f.Gone() && f.Refusal == nil && f.Open.IsZero() && !l.needsRestart(f) && now.Sub(f.Since) > l.longestWait() {
+			l.Drop(p)
 		}
 	}
 	slices.Sort(offer)
 	return offer
 }
 
-// expireSaves gives up the saves whose files have not come. It is unknown then what the gateway runs.
-func (l *Ledger) expireSaves() {
-	for key, s := range l.Saves {
-		if l.in.Now.Sub(s.Last).Abs() < saveTime {
-			continue
-		}
-		delete(l.Saves, key)
-
-		_, f := l.onlyWithName(key)
-		if f == nil {
-			continue
-		}
-		f.Runs = ""
-		if f.Since.After(s.First) && f.Refusal == nil { // another version has replaced that of the save
-			f.Missed, f.Queued = true, true
-			l.await(f)
-		}
-	}
-}
-
 // reviewFile reports whether a file has to be offered again.
 func (l *Ledger) reviewFile(p manifest.Path, f *file) bool {
 	if !f.Queued && f.Open.IsZero() {
+		return false
+	}
+	if !l.Timers.HotDeployment { // no poll comes
+		f.Open = time.Time{}
 		return false
 	}
 	now, t := l.in.Now, l.tenantOf(p)
@@ -85,8 +61,8 @@ func (l *Ledger) reviewFile(p manifest.Path, f *file) bool {
 		l.limitWait(t, f)
 	}
 
-	passed := t.hasPassed(lists.Latest(f.Since, f.Offered), now)
-	if !passed || l.in.Deaf || l.isSaving(p) {
+	inProgress := f.Taken && !f.Open.IsZero()
+	if inProgress || !l.hasPassed(t, lists.Latest(f.Since, f.Offered)) || l.in.Deaf || l.isSaving(p) {
 		return false
 	}
 	f.Skips = false
@@ -94,14 +70,48 @@ func (l *Ledger) reviewFile(p manifest.Path, f *file) bool {
 		f.Queued = false
 		return false
 	}
-	return l.expectsAnswer(t, f) && f.passedOver(t)
+	if !l.expectsAnswer(t, f) {
+		return false
+	}
+	if !f.Gone() && !l.mayOffer(p, f) {
+		f.giveUp()
+		f.Queued = false
+		return false
+	}
+	return f.passedOver(t)
+}
+
+// mayOffer reports whether the silence of the log shows that the gateway lacks a file.
+// An offer makes a gateway that has the file deploy it again.
+func (l *Ledger) mayOffer(p manifest.Path, f *file) bool {
+	return !f.Found && l.Confirms[l.Layout.KindOf(p)]
+}
+
+// noteConfirmed notes that the log tells about the kind of a file, which may be unknown.
+func (l *Ledger) noteConfirmed(p manifest.Path) {
+	if l.Files[p] != nil {
+		l.Confirms[l.Layout.KindOf(p)] = true
+	}
+}
+
+// recallConfirmations fills Confirms, which version 1.1.0 has not stored.
+func (l *Ledger) recallConfirmations() {
+	l.Confirms = map[string]bool{}
+	for p, f := range l.Files {
+		switch isUnannounced := l.Layout.KindOf(p) == CARs && l.Dialect == carbon.MicroIntegratorLog; {
+		case isUnannounced && f.Refusal != nil && f.Refusal.Blameless: // that version has misread the log
+			f.Refusal = nil
+		case !isUnannounced && f.Runs != "":
+			l.noteConfirmed(p)
+		}
+	}
 }
 
 // limitWait ends the wait for a file when it has had its time.
 func (l *Ledger) limitWait(t *tenant, f *file) {
 	now := l.in.Now
-	noProgress := now.Sub(lists.Latest(f.Open, l.Progress)) > longestStep
-	neverRests := t.hasPassed(f.Open.Add(longestStep), now)
+	noProgress := now.Sub(lists.Latest(f.Open, l.Progress)) > l.longestWait()
+	neverRests := l.hasPassed(t, f.Open.Add(l.longestWait()))
 	switch {
 	case f.isAnswered():
 		if !f.WriteBack.explains(now) {
@@ -152,25 +162,22 @@ func (f *file) passedOver(t *tenant) bool {
 
 // expectsAnswer reports whether the log is likely to tell about a file.
 func (l *Ledger) expectsAnswer(t *tenant, f *file) bool {
-	if f.Noticed.Before(t.Interrupted) && l.in.Now.Sub(t.Interrupted) < pollTime {
+	if f.Noticed.Before(t.Interrupted) && l.in.Now.Sub(t.Interrupted) < l.pollTime() {
 		return true // the log may only be rotated
 	}
 	speaks := !t.Spoke.IsZero() || !t.Starting.IsZero() || t.CAR != ""
 	return !l.in.Deaf && (speaks && !f.Unlisted || f.Missed)
 }
 
-// hasPassed reports whether the deployer is idle, and has ended a poll that began after some time.
-func (t *tenant) hasPassed(since, now time.Time) bool {
+// hasPassed reports whether the deployer of a tenant is idle, and has ended a poll that began after some time.
+func (l *Ledger) hasPassed(t *tenant, since time.Time) bool {
+	now := l.in.Now
 	silence := now.Sub(t.Active).Abs()
-	if silence < idleTime || t.CAR != "" || !t.Starting.IsZero() {
+	if silence < l.idleTime() || t.CAR != "" || !t.Starting.IsZero() {
 		return false
 	}
 
-	sawPoll := t.PollBegan.Sub(since) > updateTime // the deployer lists the files some time before its first line
-	silentPoll := now.Sub(since) >= pollTime && silence >= updateTime+pollTime
+	sawPoll := t.PollBegan.Sub(since) > l.listTime() // the deployer lists the files some time before its first line
+	silentPoll := now.Sub(since) >= l.pollTime() && silence >= l.Timers.Pause+l.pollTime()
 	return sawPoll || silentPoll
-}
-
-func (l *Ledger) isSaving(p manifest.Path) bool {
-	return len(l.Saves) > 0 && l.Saves[l.keyOf(p)] != nil
 }

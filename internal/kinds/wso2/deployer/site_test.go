@@ -32,6 +32,7 @@ type site struct {
 	parser  Parser
 	zone    time.Duration
 	filter  func(record string) bool // which records the log has; nil: all
+	process time.Time                // when the living process has written its pid file, or zero
 
 	content   map[manifest.Path]string
 	versions  map[manifest.Path]Version
@@ -53,15 +54,25 @@ func newSite(t *testing.T) *site {
 
 // running returns a site whose gateway has just started with some files in the edition v1.
 func running(t *testing.T, version string, files ...string) *site {
+	return runningWith(t, apim.Stock(version), files...)
+}
+
+func runningWith(t *testing.T, settings apim.Settings, files ...string) *site {
 	s := newSite(t)
 	s.place("v1", files...)
-	s.restart(version)
+	s.restartWith(settings)
 	return s
 }
 
-func (s *site) restart(version string) {
+func (s *site) restart(version string) { s.restartWith(apim.Stock(version)) }
+
+func (s *site) restartWith(settings apim.Settings) {
+	s.ledger.Timers = carbon.Timers{Write: settings.Write, Poll: settings.Poll, Pause: settings.Pause, HotDeployment: !settings.NoHotDeployment}
+	if settings.Micro {
+		s.ledger.Dialect = carbon.MicroIntegratorLog
+	}
 	s.now = s.now.Add(tick)
-	s.gateway = apim.Start(s.now, s, version)
+	s.gateway = apim.Start(s.now, s, settings)
 	s.pass(tick)
 }
 
@@ -153,7 +164,7 @@ func (s *site) save(text, file string) {
 
 // step gives the ledger what has happened, and returns its offers.
 func (s *site) step() []manifest.Path {
-	in := Input{Now: s.now, Changes: slices.Collect(maps.Values(s.changed))}
+	in := Input{Now: s.now, Changes: slices.Collect(maps.Values(s.changed)), Process: s.process, Alive: !s.process.IsZero()}
 	in.Entries, in.Gap = s.parser.Take()
 	in.Mentions = func(p manifest.Path, word string) bool { return strings.Contains(s.content[p], word) }
 	in.HasValue = func(p manifest.Path, value string) bool { return strings.Contains(s.content[p], `"`+value+`"`) }
@@ -180,9 +191,17 @@ func (s *site) pass(d time.Duration) {
 		s.now = s.now.Add(20 * time.Millisecond)
 		for _, p := range offers {
 			s.offers[p]++
-			s.touch(p)
+			s.offer(p)
 		}
 	}
+}
+
+func (s *site) offer(p manifest.Path) {
+	v := s.versions[p]
+	v.MTime += int64(artifact.OfferStep)
+	v.Since = s.now
+	s.versions[p] = v
+	s.changed[p] = Change{Path: p, Version: v}
 }
 
 // unwatched lets only the gateway work.
@@ -196,7 +215,9 @@ func (s *site) unwatched(d time.Duration) {
 // reopen stores the ledger, and goes on with what was stored.
 func (s *site) reopen() {
 	data, err := json.Marshal(s.ledger)
-	s.ledger = NewLedger(s.ledger.Layout, s.ledger.Delay)
+	was := s.ledger
+	s.ledger = NewLedger(was.Layout, was.Delay)
+	s.ledger.Timers, s.ledger.Dialect = was.Timers, was.Dialect
 	if err := errors.Join(err, json.Unmarshal(data, s.ledger)); err != nil {
 		s.t.Fatal(err)
 	}

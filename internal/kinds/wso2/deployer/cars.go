@@ -1,0 +1,105 @@
+package deployer
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// This file finds out which version of which CAR a line is about. API Manager announces each CAR, and Micro Integrator does not.
+
+func (t *tenant) beginCAR(p manifest.Path, at time.Time) {
+	t.CAR, t.CARBegan = p, at
+	t.CARLeftOver = slices.Contains(slices.Collect(maps.Values(t.Packed)), p)
+}
+
+// endCAR returns the CAR whose deployment an entry ends, or "", and when the deployer has read it.
+// p is the file that the entry names, or "".
+func (l *Ledger) endCAR(id string, p manifest.Path, e Entry) (manifest.Path, time.Time) {
+	t := l.tenant(id)
+	if announced := t.CAR; announced != "" {
+		t.CAR = ""
+		return announced, t.CARBegan
+	}
+	if e.Unannounced && p == "" {
+		p = l.carNamed(t, id, e)
+	}
+
+	unpacked := e.Unpacked
+	if unpacked.IsZero() && t.Unpacked == p {
+		unpacked = t.UnpackedAt
+	}
+	t.Unpacked = ""
+
+	f := l.Files[p]
+	switch {
+	case f == nil:
+		return "", e.At
+	case unpacked.Before(e.At.Add(clockTick)) && e.At.Sub(unpacked) < longestStep:
+		f.Raced = f.Raced && unpacked.Sub(f.Since) < clockTick
+		return p, unpacked
+	case f.Raced: // a deployment may take long, and has no line before its end
+		return p, t.PollBegan
+	}
+	return p, e.At
+}
+
+// carNamed returns the CAR that an entry knows only by its name, or "" if that leaves a doubt.
+func (l *Ledger) carNamed(t *tenant, id string, e Entry) manifest.Path {
+	named := lists.Filter(l.namedBy(id, "", e), func(p manifest.Path) bool { return !l.Files[p].Gone() || l.ahead[p] })
+	if slices.Contains(named, t.Unpacked) {
+		return t.Unpacked
+	}
+	if len(named) > 1 {
+		named = lists.Filter(named, func(p manifest.Path) bool { return l.Files[p].Queued || l.ahead[p] })
+	}
+	if len(named) != 1 {
+		return ""
+	}
+	return named[0]
+}
+
+// takeUp notes that a poll has undeployed the earlier version of a CAR. The deployer reads the file after that.
+func (f *file) takeUp(at time.Time) {
+	if f.Missed || at.Before(f.Since) { // the line belongs to the failure of an earlier version
+		return
+	}
+	f.Taken = true
+	f.Raced = false
+}
+
+// notePacked remembers from which CAR an artifact was deployed.
+func (l *Ledger) notePacked(t *tenant, id string, e Entry) {
+	if t.CAR == "" {
+		if car, at := unpackedFrom(e.File); car != "" {
+			t.Unpacked, t.UnpackedAt = l.Layout.join(id, CARs+"/"+car), at
+		}
+		return
+	}
+
+	if l.Files[t.CAR] == nil || e.Kind != "api" || len(t.Packed) >= maxNames {
+		return
+	}
+	if t.Packed == nil {
+		t.Packed = map[string]manifest.Path{}
+	}
+	t.Packed[e.Name] = t.CAR
+}
+
+// noteUnpacked refuses the deletion of a CAR that has left an API behind, as 2.6.0 does with one that has a version.
+func (l *Ledger) noteUnpacked(t *tenant, key string, e Entry) {
+	switch e.Kind {
+	case "api":
+		delete(t.Packed, e.Name)
+	case CARs:
+		for _, car := range t.Packed {
+			if slices.Contains(l.withName(key), car) && l.Files[car].Gone() {
+				l.Files[car].Memory = present
+				l.Files[car].refuse(refusal{Blameless: true})
+			}
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package deployer
+
+import (
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// This file finds the files that a line of the log is about.
+
+func nameKey(tenant, kind, name string) string { return tenant + "/" + kind + "/" + name }
+
+func (l *Ledger) keyOf(p manifest.Path) string {
+	id, _ := l.Layout.split(p)
+	return nameKey(id, l.Layout.KindOf(p), l.Files[p].Known)
+}
+
+// withName returns the files of an artifact's name.
+func (l *Ledger) withName(key string) []manifest.Path {
+	if l.named == nil {
+		l.named = map[string][]manifest.Path{}
+		for p := range l.Files {
+			l.index(p)
+		}
+	}
+	return l.named[key]
+}
+
+// onlyWithName returns the one file on the disk that has a name, or nil. A name says nothing about either of two.
+func (l *Ledger) onlyWithName(key string) (manifest.Path, *file) {
+	paths := lists.Filter(l.withName(key), func(p manifest.Path) bool { return !l.Files[p].Gone() || l.ahead[p] })
+	if len(paths) != 1 {
+		return "", nil
+	}
+	return paths[0], l.Files[paths[0]]
+}
+
+func (l *Ledger) index(p manifest.Path) {
+	if l.named != nil {
+		key := l.keyOf(p)
+		l.named[key] = append(l.named[key], p)
+	}
+}
+
+func (l *Ledger) unindex(p manifest.Path) {
+	if l.named == nil {
+		return
+	}
+	key := l.keyOf(p)
+	l.named[key] = slices.DeleteFunc(l.named[key], func(other manifest.Path) bool { return other == p })
+	if len(l.named[key]) == 0 {
+		delete(l.named, key)
+	}
+}
+
+// Drop forgets a file that no longer belongs to the tree.
+func (l *Ledger) Drop(p manifest.Path) {
+	if l.Files[p] != nil {
+		l.unindex(p)
+		delete(l.Files, p)
+	}
+}
+
+// Concerned returns the files that some entries may be about, because the node may not have noticed their change yet.
+// The empty path stands for all files.
+func (l *Ledger) Concerned(entries []Entry) (paths []manifest.Path) {
+	for _, e := range entries {
+		switch id, p := l.Layout.locate(e); {
+		case e.Event == Working:
+		case e.Event == Deployed, e.Event == Restoring, e.Event == Failed && e.Kind != CARs:
+			if p != "" {
+				paths = append(paths, p)
+			}
+		case e.Name != "" && e.Kind != CARs:
+			paths = append(paths, l.withName(nameKey(id, e.Kind, e.Name))...)
+		default:
+			paths = append(paths, "")
+		}
+	}
+	return paths
+}

@@ -1,0 +1,102 @@
+package deployer
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/policy/artifact"
+	"github.com/gatesync/gatesync/internal/testbed/apim"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// wantLost expects the files of which a save is reported as lost.
+func (s *site) wantLost(files ...string) {
+	s.t.Helper()
+	report := s.ledger.Report(func(manifest.Path) Committed { return Committed{} })
+	lost := lists.Collect(report.Items, func(it artifact.Item) (manifest.Path, bool) {
+		return manifest.Path(it.Path), it.State == artifact.Lost
+	})
+	slices.Sort(lost)
+	if want := lists.Map(files, pathOf); !slices.Equal(lost, want) {
+		s.t.Errorf("lost are %q, want %q", lost, want)
+	}
+}
+
+// overtaken returns a site whose poll has loaded the file of api/a over a save.
+func overtaken(t *testing.T) *site {
+	s := running(t, "2.6.0", "api/a")
+	s.place("of another gateway", "api/a")
+	s.pass(11 * time.Second)
+	s.gateway.DelayWrites(s.now.Add(8 * time.Second))
+	s.save("v3", "api/a")
+	s.pass(30 * time.Second)
+	s.wantLost("api/a")
+	return s
+}
+
+func TestASaveUnderAPollIsLostUntilAUserActs(t *testing.T) {
+	for name, act := range map[string]func(*site){
+		"saves again":                   func(s *site) { s.save("v3", "api/a") },
+		"saves through another gateway": func(s *site) { s.place("v3", "api/a") },
+		"touches the file":              func(s *site) { s.touch(pathOf("api/a")) },
+		"waits for an hour":             func(s *site) { s.now = s.now.Add(lossTime) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := overtaken(t)
+			s.reopen()
+			s.restart("2.6.0")
+			s.offer(pathOf("api/a"))
+			s.pass(time.Second)
+			s.wantLost("api/a")
+
+			act(s)
+			s.pass(10 * time.Second)
+			s.wantLost()
+		})
+	}
+}
+
+func TestASaveThatIsNeverWrittenIsLost(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		s := running(t, "2.6.0", "api/a")
+		s.gateway.DelayWrites(s.now.Add(time.Hour))
+		s.save("v2", "api/a")
+		s.save("v1", "api/new_v1")
+		s.save("v1", "local-entries/of-the-registry")
+		s.pass(time.Second)
+		if restarts {
+			s.restart("2.6.0")
+		}
+		s.pass(11 * time.Second)
+		s.wantLost("api/a", "api/new_v1")
+	}
+}
+
+func TestOrdinaryWorkLosesNoSave(t *testing.T) {
+	s := running(t, "2.6.0", "api/a", "api/b", "proxy-services/p", "proxy-services/q")
+	s.save("v2", "api/a")
+	s.save("v3", "api/a")
+	s.save("v1", "api/new")
+	s.place("v2", "api/b", "proxy-services/p")
+	s.place(apim.Missing, "proxy-services/q")
+	s.pass(time.Minute)
+	s.wantLost()
+
+	s.save("v4", "api/a")
+	s.unwatched(6 * time.Second)
+	s.place("v5", "api/a")
+	s.unwatched(time.Minute)
+	s.pass(time.Minute)
+	s.wantLost()
+}
+
+func TestLinesOfTheTrackerAloneLoseNoSave(t *testing.T) {
+	s := running(t, "2.6.0", "api/a")
+	s.filter = func(record string) bool { return strings.Contains(record, "DependencyTracker") }
+	s.place("v2", "api/a", "api/new")
+	s.pass(2 * time.Minute)
+	s.wantLost()
+}

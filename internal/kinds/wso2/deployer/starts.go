@@ -1,0 +1,228 @@
+package deployer
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+)
+
+// This file applies the start of the gateway and the load of a tenant, which both read all files.
+//
+// A client can write the lines of a start. They are ignored while the earlier process is known to run.
+// If no new process shows that they are true, they refuse no file that ran before, unless they account for all those files.
+
+// shortestRun is the least time between the starts of two processes.
+const shortestRun = 10 * time.Second
+
+// withNewProcess adds an entry for a restart, which the log may lack because of its level or a gap.
+func (l *Ledger) withNewProcess(entries []Entry) []Entry {
+	started := l.in.Process
+	if started.Sub(l.Process) < shortestRun || started.After(l.in.Now) {
+		return entries
+	}
+	l.Process = started
+	earlier := lists.Count(entries, func(e Entry) bool { return e.At.Before(started) })
+	return slices.Insert(slices.Clone(entries), earlier, Entry{Event: newProcess, At: started})
+}
+
+// restartSilently forgets what an earlier process has said. If the log tells about the start, those lines follow.
+func (l *Ledger) restartSilently() {
+	if !l.tenant(SuperTenant).Booting { // otherwise the log has told already
+		l.forgetAll(perhaps)
+	}
+	for _, f := range l.Files {
+		f.Served = false
+	}
+}
+
+// withoutImitatedStarts leaves out the lines of a start that come after the start of the process that still runs.
+func (l *Ledger) withoutImitatedStarts(entries []Entry) (kept []Entry) {
+	if !l.in.Alive {
+		return entries
+	}
+
+	started, up := l.in.Process, l.Up
+	var imitated time.Time
+	for _, e := range entries {
+		if e.Event == Booting && (up.After(started) || e.At.Sub(started) > longestStep) {
+			imitated = e.At
+		}
+		isOfStart := slices.Contains([]Event{Booting, TenantLoading, Added, TenantLoaded, Booted}, e.Event)
+		if isOfStart && e.At.Sub(imitated).Abs() < shortestRun {
+			continue
+		}
+		if e.Event == Booted {
+			up = e.At
+		}
+		kept = append(kept, e)
+	}
+	return kept
+}
+
+func (l *Ledger) boot(at time.Time) {
+	l.Process = at
+	l.forgetAll(absent)
+	*l.tenant(SuperTenant) = tenant{Starting: at, Booting: true}
+}
+
+// booted notes that the gateway serves. Micro Integrator may have logged nothing else about its start.
+func (l *Ledger) booted(e Entry) {
+	t := l.tenant(SuperTenant)
+	l.endStart(SuperTenant, e.At)
+	if e.Unannounced {
+		t.Spoke = e.At // its logger has the level of the deployer's
+	}
+
+	beginningIsKnown := l.Process.After(l.Up)
+	l.Up = e.At
+	if beginningIsKnown || l.Timers.HotDeployment {
+		return
+	}
+	for p, f := range l.Files {
+		switch {
+		case l.ahead[p], f.Missed:
+		case f.Gone():
+			f.unloaded()
+		default:
+			f.Queued = false
+		}
+	}
+}
+
+// Started returns when the gateway has last read all files, as far as that is known.
+func (l *Ledger) Started() time.Time { return lists.Latest(l.Process, l.Up) }
+
+// needsRestart reports whether a file has changed since the start of a gateway that does not poll.
+func (l *Ledger) needsRestart(f *file) bool {
+	if l.Timers.HotDeployment || !f.Queued || f.isAnswered() || !f.Since.After(l.Process) {
+		return false
+	}
+	return !f.Found || !l.Process.IsZero() && f.MTime > l.Process.UnixNano()
+}
+
+// forgetAll notes that the gateway's process has ended. m is what the next one has of the files on the disk.
+func (l *Ledger) forgetAll(m memory) {
+	for key := range l.Saves {
+		l.giveUpSave(key)
+	}
+	for p, f := range l.Files {
+		f.forget(l.Layout.KindOf(p))
+		if !f.Gone() {
+			f.Memory = m
+		}
+	}
+	clear(l.Tenants)
+}
+
+// forget notes that the gateway has nothing of a tenant in memory.
+func (l *Ledger) forget(id string) {
+	for p, f := range l.filesOf(id) {
+		f.forget(l.Layout.KindOf(p))
+	}
+	maps.DeleteFunc(l.Saves, func(key string, _ *save) bool { return strings.HasPrefix(key, id+"/") })
+	t := l.tenant(id)
+	*t = tenant{Booting: t.Booting}
+}
+
+func (f *file) forget(kind string) {
+	was := *f
+	*f = file{Version: was.Version, Known: was.Known, Found: was.Found, Memory: absent, Noticed: was.Noticed}
+	if !f.Gone() {
+		f.Open = was.Open
+		f.Served = was.Served || was.isRunning() && was.Refusal == nil && isNamedAtStart(kind)
+	}
+	if was.Refusal != nil && was.Refusal.Restored { // the disk still lacks the refused version
+		f.Refusal = was.Refusal
+	}
+}
+
+func (l *Ledger) beginStart(id string, at time.Time) {
+	l.forget(id)
+	l.tenant(id).Starting = at
+}
+
+// hearTracker applies an entry that names an artifact, and no file.
+func (l *Ledger) hearTracker(id string, e Entry) {
+	if (id == SuperTenant) != l.Layout.HasSuperTenant() {
+		return
+	}
+	t, key := l.tenant(id), nameKey(id, e.Kind, e.Name)
+	if t.Starting.IsZero() {
+		if l.Dialect != carbon.MicroIntegratorLog { // it has no admin service that writes files
+			l.noteSave(key, e)
+		}
+		return
+	}
+
+	t.Spoke = e.At
+	p, f := l.onlyWithName(key)
+	if e.Event == Removed {
+		return
+	}
+	for _, named := range l.withName(key) {
+		l.Files[named].Served = false
+	}
+	if f == nil {
+		return
+	}
+
+	l.noteConfirmed(p)
+	f.Memory = present
+	rested := !f.Since.After(t.Starting) || e.At.Sub(f.Since) >= readTime
+	if rested && !l.ahead[p] {
+		writeBack := f.Refusal // no other refusal outlasts a start
+		f.loaded()
+		f.Refusal = writeBack
+	}
+}
+
+// endStart notes that a tenant has read all files. Its deployer takes those for loaded that have changed meanwhile.
+func (l *Ledger) endStart(id string, at time.Time) {
+	t := l.tenant(id)
+	if t.Starting.IsZero() {
+		return
+	}
+	for p, f := range l.filesOf(id) {
+		switch {
+		case f.isAnswered(), l.ahead[p]:
+		case f.Since.After(t.Starting), l.Layout.KindOf(p) == CARs && !t.Booting:
+			f.Missed, f.Queued = true, true
+			l.await(f)
+		default:
+			f.Unlisted = true
+			f.Memory = perhaps
+		}
+	}
+
+	*t = tenant{Spoke: t.Spoke, Deployed: t.Deployed, Packed: t.Packed, Active: at}
+}
+
+// believeWholeStarts lets the refusals of a tenant's start count once it has ended, and has accounted for each file that ran before.
+func (l *Ledger) believeWholeStarts() {
+	refused := map[string][]*file{}
+	isPartial := map[string]bool{}
+	for p, f := range l.Files {
+		if !f.Served {
+			continue
+		}
+		id, _ := l.Layout.split(p)
+		if f.Refusal == nil {
+			isPartial[id] = true
+			continue
+		}
+		refused[id] = append(refused[id], f)
+	}
+
+	for id, files := range refused {
+		if isPartial[id] || !l.tenant(id).Starting.IsZero() {
+			continue
+		}
+		for _, f := range files {
+			f.Served = false
+		}
+	}
+}

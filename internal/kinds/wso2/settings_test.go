@@ -1,0 +1,88 @@
+package wso2
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+	"github.com/gatesync/gatesync/internal/policy/artifact"
+)
+
+// write gives a file of the product a text and an age.
+func (i *installation) write(file, text string, age time.Duration) {
+	path, at := filepath.Join(i.home, file), time.Now().Add(-age)
+	i.check(os.MkdirAll(filepath.Dir(path), 0o755))
+	i.check(os.WriteFile(path, []byte(text), 0o644))
+	i.check(os.Chtimes(path, at, at))
+}
+
+func (i *installation) setPoll(seconds int, age time.Duration) {
+	const settings = "<Server><Axis2Config><DeploymentUpdateInterval>%d</DeploymentUpdateInterval></Axis2Config></Server>"
+	i.write("repository/conf/carbon.xml", fmt.Sprintf(settings, seconds), age)
+}
+
+func TestQuickerTimersCountOnlyAfterARestart(t *testing.T) {
+	i := newInstallation(t)
+	s := settings{home: i.home, timers: carbon.StockTimers}
+	want := func(poll time.Duration) {
+		t.Helper()
+		if s = s.look(); s.timers.Poll != poll {
+			t.Errorf("the poll is %s, want %s", s.timers.Poll, poll)
+		}
+	}
+
+	i.write(pidFile, "42", time.Hour)
+	i.setPoll(1, 30*time.Minute)
+	want(15 * time.Second)
+	i.write(pidFile, "43", 20*time.Minute)
+	want(time.Second)
+	i.setPoll(60, 0)
+	want(time.Minute)
+}
+
+func TestWithoutALogTheDelayFollowsThePoll(t *testing.T) {
+	for _, c := range []struct {
+		poll               int
+		healthAfter, delay time.Duration
+	}{
+		{15, 20 * time.Second, 20 * time.Second},
+		{1, 20 * time.Second, 6 * time.Second},
+		{60, 20 * time.Second, 65 * time.Second},
+		{1, 40 * time.Second, 40 * time.Second},
+		{60, 40 * time.Second, 65 * time.Second},
+		{60, 0, 0},
+	} {
+		i := newInstallation(t)
+		i.check(os.Remove(filepath.Join(i.home, logFile)))
+		i.setPoll(c.poll, 0)
+		i.tree.Delay = c.healthAfter
+
+		now := time.Now()
+		report := Gateway{}.Follow(i.tree).Look(artifact.Facts{Now: now, Changed: true})
+		if got := now.Sub(report.Open); got != c.delay {
+			t.Errorf("%+v: a change gets %s", c, got)
+		}
+		if asksForPatience := len(report.Items) > 0; asksForPatience != (c.delay > time.Minute) {
+			t.Errorf("%+v: %v", c, report.Items)
+		}
+	}
+}
+
+func TestTheLogIsNotBlamedForTheProductOrItsSettings(t *testing.T) {
+	for version, want := range map[string]string{
+		"WSO2 Micro Integrator v4.6.0": "needs a restart",
+		"WSO2 Identity Server v7.1.0":  "does not tell",
+	} {
+		i := newInstallation(t)
+		i.write(carbon.VersionFile, version, 0)
+		i.write("conf/deployment.toml", "[server]\nhot_deployment = false\n", 0)
+		report := Gateway{}.Follow(i.tree).Look(artifact.Facts{Now: time.Now()})
+		if !strings.Contains(report.Silent, want) || report.Remedy != "" {
+			t.Errorf("%s: %+v", version, report.Summary)
+		}
+	}
+}
