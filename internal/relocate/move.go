@@ -140,6 +140,9 @@ func (mv *move) plan(ctx context.Context) (view manifest.View, err error) {
 			mv.sw.Submounts, mv.sw.From)
 	}
 	mv.toGate, mv.urgent = mv.gate(ctx, dir), mv.sw.Immediate
+	if t := mv.owner.Current(); t != nil && !mv.sw.Immediate && mv.sw.Method != ByHook { // a hook may start the gateway
+		mv.res.GatewayStopped = t.Release.GatewayStopped(ctx) || t.Release.Artifacts().Stopped
+	}
 	if !mv.sw.Immediate {
 		_ = await.PollWithin(ctx, logTimeout, pollInterval/5, func(context.Context) bool { _, err := mv.view(); return err == nil })
 	}
@@ -314,8 +317,11 @@ func (mv *move) finish(ctx context.Context) error {
 	if mv.res.Carried > 0 {
 		mv.settle(ctx)
 	}
-	if err := t.Release.WaitFollowed(ctx, 0); err != nil {
+	if err := mv.awaitGateway(ctx); err != nil {
 		return fmt.Errorf("the hooks have not ended: %w", err)
+	}
+	if mv.res.GatewayStopped {
+		return nil
 	}
 	if why := t.Release.Failed(); why != "" {
 		return errors.New(why)
@@ -324,4 +330,17 @@ func (mv *move) finish(ctx context.Context) error {
 		return errors.New("apply cannot run, because " + why)
 	}
 	return nil
+}
+
+// awaitGateway waits for the hooks, but not for the health of a gateway that was stopped for the move. Its apply may start it.
+func (mv *move) awaitGateway(ctx context.Context) error {
+	gate := mv.owner.Current().Release
+	if mv.res.GatewayStopped {
+		after, err := gate.WaitResynced(ctx, 0, false)
+		mv.res.GatewayStopped = after.Stopped || !gate.HasHooks()
+		if err != nil || mv.res.GatewayStopped {
+			return err
+		}
+	}
+	return gate.WaitFollowed(ctx, 0)
 }

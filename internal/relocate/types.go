@@ -117,6 +117,8 @@ type Result struct {
 	// Moved is true if the gateway's path was switched, even if an error has followed.
 	Moved  bool `json:"moved"`
 	DryRun bool `json:"dry_run"`
+	// GatewayStopped is true if the gateway is known not to run, so that it reads the files at its start.
+	GatewayStopped bool `json:"gateway_stopped,omitempty"`
 	// SharedWith names the other nodes that use the new directory.
 	SharedWith []string          `json:"shared_with,omitempty"`
 	Revision   manifest.Revision `json:"revision"`

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/command/client"
@@ -90,10 +91,18 @@ func (a *app) warnBeforeMove(ctx context.Context, c pb.LocalClient, req *pb.Move
 	s, _ := client.Status(ctx, c) // the move reports a daemon that does not answer
 	for _, t := range s.Trees {
 		implied := len(s.Trees) == 1 || req.GetBack() && t.Standby != nil && t.Standby.Active
-		if t.SwitchRisk != "" && (t.Name == req.GetTree() || req.GetTree() == "" && implied) {
+		if t.SwitchRisk != "" && (t.Name == req.GetTree() || req.GetTree() == "" && implied) && !isStoppedFor(ctx, c, req) {
 			fmt.Fprintf(a.Stderr, "warning: tree %s: %s\n", t.Name, t.SwitchRisk)
 		}
 	}
+}
+
+// isStoppedFor reports whether a dry run of a move finds the gateway stopped.
+func isStoppedFor(ctx context.Context, c pb.LocalClient, req *pb.MoveTreeRequest) bool {
+	dry := proto.CloneOf(req)
+	dry.DryRun = true
+	res, err := client.Decode[relocate.Result](c.MoveTree(ctx, dry))
+	return err == nil && res.GatewayStopped
 }
 
 // warnOfStandby says the same for the trees of the settings file that have a standby copy.
@@ -144,6 +153,9 @@ func describeMove(res relocate.Result) string {
 	if !res.DryRun {
 		line("  entries written: %d, removed: %d; ignored files and local links brought along: %d; edits carried over: %d",
 			res.Written, res.Removed, res.Local, res.Carried)
+	}
+	if res.GatewayStopped {
+		line("  the gateway does not run, and reads the files when it starts")
 	}
 	if len(res.Conflicts) > 0 {
 		line("  saved as copies: %d, such as %q; `gatesync conflicts` lists them", len(res.Conflicts), res.Conflicts[0])
