@@ -11,7 +11,7 @@ import (
 
 // proposeWorkerRole prints the setting that a node needs beside a WSO2 worker.
 func (a *app) proposeWorkerRole(cfg config.Config) {
-	facts := checkup.WSO2Facts(datadir.WithClusterRules(cfg))
+	facts := checkup.WSO2Facts(a.host, datadir.WithClusterRules(cfg))
 	if facts == nil || facts.WorkerPID == 0 {
 		return
 	}

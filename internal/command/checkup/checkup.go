@@ -77,7 +77,7 @@ func gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Facts, now *s
 	f.Data = machine.Data(cfg.DataDir, s.KeyFile, int64(cfg.FreeReserve))
 	f.Data.Damaged, f.Data.DaemonPID, f.Data.DaemonHung, f.Data.DaemonStopped = s.Damaged, s.DaemonPID, s.DaemonHung, s.DaemonStopped
 	f.Data.DaemonUID = machine.Owner(s.DaemonPID)
-	f.Limits, f.WSO2 = machine.Limits(s.DaemonPID), WSO2Facts(cfg)
+	f.Limits, f.WSO2 = machine.Limits(s.DaemonPID), WSO2Facts(platform.From(ctx), cfg)
 	if s.DaemonPID == 0 {
 		f.Ports = append(f.Ports, machine.Port(ctx, "listen", cfg.Listen))
 		if cfg.HTTP != "" {
@@ -155,7 +155,7 @@ func compareWithStatus(ctx context.Context, dataDir string, c *doctor.Cluster) *
 }
 
 // WSO2Facts collects the facts about the role of a WSO2 gateway. It returns nil if the node has no such tree.
-func WSO2Facts(cfg config.Config) *doctor.WSO2 {
+func WSO2Facts(host platform.Host, cfg config.Config) *doctor.WSO2 {
 	facts, found := doctor.WSO2{RoleSet: cfg.GatewayRole != ""}, false
 	for _, t := range cfg.Trees {
 		write, _ := cfg.Direction(t)
@@ -167,6 +167,6 @@ func WSO2Facts(cfg config.Config) *doctor.WSO2 {
 	if !found || err != nil { // a damaged node.json has a message of its own
 		return nil
 	}
-	facts.Role, facts.WorkerPID = cmp.Or(cfg.GatewayRole, file.GatewayRole), probe.Machine{}.WSO2Worker()
+	facts.Role, facts.WorkerPID = cmp.Or(cfg.GatewayRole, file.GatewayRole), probe.Machine{Proc: host.Proc()}.WSO2Worker()
 	return &facts
 }

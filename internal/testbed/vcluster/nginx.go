@@ -21,6 +21,9 @@ const (
 	Needs = "needs="
 )
 
+// masterPID is that of nginx in a container. The set-up asks the kernel whether the process exists, and a replay needs a fixed number.
+const masterPID = 1
+
 func (g *Gateway) pidFile() string { return filepath.Join(g.n.Machine.Proc, "nginx.pid") }
 
 // nginxCommand is the program nginx, with -V, -t or -s reload.
@@ -49,7 +52,7 @@ func (g *Gateway) Reload() error {
 
 // showBlocked shows the signals that the master blocks. That is SIGHUP during a reload.
 func (g *Gateway) showBlocked(mask int) error {
-	return g.writeProc(os.Getpid(), "status", fmt.Sprintf("\nSigCgt: 1\nSigBlk: %d\n", mask))
+	return g.writeProc(masterPID, "status", fmt.Sprintf("\nSigCgt: 1\nSigBlk: %d\n", mask))
 }
 
 func (g *Gateway) writeProc(pid int, name, text string) error {
@@ -106,9 +109,8 @@ func nginxTest(files Files) error {
 }
 
 // showProcesses puts a master and a new worker into the machine's proc file system, where the daemon watches reloads.
-// The master has the number of the test's process, because the set-up asks the kernel whether it exists.
 func (g *Gateway) showProcesses() error {
-	master := os.Getpid()
+	master := masterPID
 	worker := master + 1 + g.loads
 	stat := func(pid, parent int) string {
 		return fmt.Sprintf("%d (nginx) S %d%s", pid, parent, strings.Repeat(" 0", 20))
@@ -117,7 +119,7 @@ func (g *Gateway) showProcesses() error {
 	descriptors, log := filepath.Join(g.n.Machine.Proc, strconv.Itoa(master), "fd"), strconv.Itoa(3+g.loads)
 	return errors.Join(
 		os.RemoveAll(descriptors), os.MkdirAll(descriptors, 0o755), os.WriteFile(filepath.Join(descriptors, log), nil, 0o200),
-		write(master, "stat", stat(master, 1)), write(master, "cmdline", "nginx: master process nginx"),
+		write(master, "stat", stat(master, 0)), write(master, "cmdline", "nginx: master process nginx"),
 		write(worker, "stat", stat(worker, master)), write(worker, "cmdline", "nginx: worker process"),
 		write(master, fmt.Sprintf("task/%d/children", master), strconv.Itoa(worker)),
 		write(master, "../nginx.pid", strconv.Itoa(master)), g.showBlocked(0),
@@ -125,5 +127,5 @@ func (g *Gateway) showProcesses() error {
 }
 
 func (g *Gateway) hideProcesses() error {
-	return errors.Join(os.RemoveAll(g.pidFile()), os.RemoveAll(filepath.Join(g.n.Machine.Proc, strconv.Itoa(os.Getpid()))))
+	return errors.Join(os.RemoveAll(g.pidFile()), os.RemoveAll(filepath.Join(g.n.Machine.Proc, strconv.Itoa(masterPID))))
 }
