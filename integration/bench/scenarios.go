@@ -63,7 +63,7 @@ func scenarios(c corpora, binary, base string, fleetSize int) []scenario {
 		list = append(list, scenario{fmt.Sprint("S", nodes), with(plain, daemons), nodes, whole("S", c.params('S'))})
 	}
 	list = append(list, installedScenarios(c, binary, base)...)
-	list = append(list, copyScenario(binary, base), xmlScenario(c, binary, base))
+	list = append(list, copyScenario(binary, base), xmlScenario(c, binary, base), importScenario(c, binary, base))
 	list = append(list, currentScenarios(c, binary, base)...)
 	list = append(list, sitesScenarios(c, binary, base)...)
 	million := c.params('H')

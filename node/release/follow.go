@@ -24,8 +24,9 @@ const (
 	busyLookInterval = 250 * time.Millisecond
 	// shortestLookPause lets one look serve a burst of changes.
 	shortestLookPause = 50 * time.Millisecond
-	// lookPauseOfFile lengthens that pause for a large tree, because a report has the state of each file.
-	lookPauseOfFile = 50 * time.Microsecond
+	// These lengthen that pause for a large tree, because a report has the state of each file.
+	lookPauseOfRunning = 20 * time.Microsecond
+	lookPauseOfPending = 200 * time.Microsecond
 	// processInterval is how often a gateway that owes an answer is tested for a sign of life.
 	processInterval = 5 * time.Second
 )
@@ -92,7 +93,8 @@ func (g *Gate) look(ctx context.Context) (busy bool, pause time.Duration) {
 	if !busy && !facts.Changed {
 		return false, shortestLookPause
 	}
-	return busy, max(shortestLookPause, time.Duration(len(report.Running)+len(report.Items))*lookPauseOfFile)
+	pause = time.Duration(len(report.Running))*lookPauseOfRunning + time.Duration(report.Pending)*lookPauseOfPending
+	return busy, max(shortestLookPause, pause)
 }
 
 func (g *Gate) logArtifact(it artifact.Item) {

@@ -2,6 +2,7 @@ package wso2
 
 import (
 	"archive/zip"
+	"bytes"
 	"cmp"
 	"encoding/xml"
 	"errors"
@@ -34,20 +35,27 @@ type scan struct {
 	ignore  *manifest.Ignore
 	seen    map[manifest.Path]bool
 	changes []deployer.Change
+	isLocal bool   // no file server has a part of the tree
+	buffer  []byte // of the last file that was read
 }
 
+// maxBuffered is the size up to which a file is read only once.
+const maxBuffered = 1 << 20
+
 // run looks at some paths. If one of them is a directory of artifacts, it also lists all of those.
-// A named file is opened in any case, because a list from a file server may be old.
 func (s *scan) run(paths []manifest.Path) error {
-	for _, p := range paths {
-		if s.seen[p] || s.ledger.Layout.KindOf(p) == "" {
-			continue
-		}
-		if err := s.file(p); err != nil {
-			return err
+	capabilities := s.root.Capabilities()
+	s.isLocal = capabilities.Leases && capabilities.Submounts == "" // the leases of a file server do not count
+	listsAll := slices.ContainsFunc(paths, s.ledger.Layout.LeadsToArtifacts)
+
+	if !listsAll || !s.isLocal { // a list from a file server may be old
+		for _, p := range paths {
+			if err := s.named(p); err != nil {
+				return err
+			}
 		}
 	}
-	if !slices.ContainsFunc(paths, s.ledger.Layout.LeadsToArtifacts) {
+	if !listsAll {
 		return nil
 	}
 
@@ -60,6 +68,20 @@ func (s *scan) run(paths []manifest.Path) error {
 		}
 	}
 	return nil
+}
+
+// named looks at a path that may have changed. Only opening a file makes a file server tell.
+func (s *scan) named(p manifest.Path) error {
+	if s.seen[p] || s.ledger.Layout.KindOf(p) == "" {
+		return nil
+	}
+	if s.isLocal && !s.ledger.VersionOf(p).Gone() {
+		if st, err := s.root.Lstat(p); err == nil && s.isUnchanged(p, st) {
+			s.seen[p] = true
+			return nil
+		}
+	}
+	return s.file(p)
 }
 
 func (s *scan) dir(dir manifest.Path) error {
@@ -121,7 +143,7 @@ func (s *scan) file(p manifest.Path) error {
 		s.ledger.Drop(p)
 		return nil
 	}
-	f, err := s.root.OpenFresh(p)
+	f, err := s.open(p)
 	if isNoArtifact(err) {
 		s.missing(p)
 		return nil
@@ -135,14 +157,50 @@ func (s *scan) file(p manifest.Path) error {
 	if s.isUnchanged(p, st) {
 		return nil
 	}
-	hash := manifest.NewHasher()
-	if _, err := io.Copy(hash, io.NewSectionReader(f, 0, st.Size)); err != nil {
+	digest, name, err := s.read(s.ledger.Layout.KindOf(p), f, st.Size)
+	if err != nil {
 		return err
 	}
-	v := deployer.Version{Digest: hash.Digest().String(), MTime: st.MTime, CTime: st.CTime, Inode: st.Ino, Since: changedAt(st)}
-	v.Name = nameOf(s.ledger.Layout.KindOf(p), f, st.Size)
+	v := deployer.Version{Digest: digest.String(), Name: name, MTime: st.MTime, CTime: st.CTime, Inode: st.Ino, Since: changedAt(st)}
 	s.changes = append(s.changes, deployer.Change{Path: p, Version: v})
 	return nil
+}
+
+// open bypasses the cache only where a file server may have newer content.
+func (s *scan) open(p manifest.Path) (vfs.File, error) {
+	if s.isLocal {
+		return s.root.Open(p)
+	}
+	return s.root.OpenFresh(p)
+}
+
+// read returns the digest of a file, and the result of nameOf.
+func (s *scan) read(kind string, f io.ReaderAt, size int64) (manifest.Digest, string, error) {
+	if kind == deployer.CARs || size > maxBuffered {
+		hash := manifest.NewHasher()
+		if _, err := io.Copy(hash, io.NewSectionReader(f, 0, size)); err != nil {
+			return manifest.Digest{}, "", err
+		}
+		return hash.Digest(), nameOf(kind, f, size), nil
+	}
+
+	s.buffer = slices.Grow(s.buffer[:0], int(size))[:size]
+	n, err := f.ReadAt(s.buffer, 0)
+	if err != nil && !errors.Is(err, io.EOF) { // the file may have shrunk
+		return manifest.Digest{}, "", err
+	}
+	content := s.buffer[:n]
+	if root := firstElement(bytes.NewReader(content), 0); endsWithRoot(content, root.Name) {
+		return manifest.DigestOf(content), nameIn(kind, root), nil
+	}
+	return manifest.DigestOf(content), nameOf(kind, bytes.NewReader(content), int64(n)), nil
+}
+
+// endsWithRoot reports whether only its root's end tag can end a document. That shows it to be whole, without parsing it.
+func endsWithRoot(document []byte, root xml.Name) bool {
+	tag := []byte("</" + root.Local + ">")
+	at := bytes.Index(document, tag)
+	return at >= 0 && len(bytes.TrimSpace(document[at+len(tag):])) == 0 && bytes.Count(document, []byte("<"+root.Local)) == 1
 }
 
 // nameOf returns the name by which the log knows an artifact, or "" if the file is not whole.
@@ -153,12 +211,16 @@ func nameOf(kind string, content io.ReaderAt, size int64) string {
 	if xmlcheck.Check(io.NewSectionReader(content, 0, size)) != nil {
 		return ""
 	}
+	return nameIn(kind, firstElement(io.NewSectionReader(content, 0, min(size, maxDescriptor)), 0))
+}
 
-	root := attributesOf(io.NewSectionReader(content, 0, size), 0)
-	if kind == "api" && root["version"] != "" {
-		return root["name"] + ":v" + root["version"]
+// nameIn returns the name that the root element of a Synapse artifact states.
+func nameIn(kind string, root xml.StartElement) string {
+	name, version := attribute(root, "name"), attribute(root, "version")
+	if kind == "api" && version != "" {
+		return name + ":v" + version
 	}
-	return cmp.Or(root["name"], root["key"], unnamed)
+	return cmp.Or(name, attribute(root, "key"), unnamed)
 }
 
 // unnamed is the name of a whole file that states none.
@@ -179,11 +241,12 @@ func nameOfCAR(content io.ReaderAt, size int64) string {
 	}
 	defer descriptor.Close()
 
-	application := attributesOf(descriptor, 1)
-	if application["version"] != "" {
-		return application["name"] + "_" + application["version"]
+	application := firstElement(io.LimitReader(descriptor, maxDescriptor), 1)
+	name, version := attribute(application, "name"), attribute(application, "version")
+	if version != "" {
+		return name + "_" + version
 	}
-	return cmp.Or(application["name"], unnamed)
+	return cmp.Or(name, unnamed)
 }
 
 // versionedID returns the name of a CAR that asks Micro Integrator for a versioned deployment, or "".
@@ -206,33 +269,31 @@ func versionedID(car *zip.Reader) string {
 	return strings.TrimSpace(project.ID)
 }
 
-// attributesOf returns the attributes of the element that follows some others in a document, or nil.
-func attributesOf(document io.Reader, skip int) map[string]string {
-	d := xml.NewDecoder(io.LimitReader(document, maxDescriptor))
+// firstElement returns the element that follows some others in a document, or the zero value.
+func firstElement(document io.Reader, skip int) xml.StartElement {
+	d := xml.NewDecoder(document)
 	d.Strict = false
 	d.CharsetReader = charset.NewReaderLabel
 	for {
 		token, err := d.RawToken()
 		if err != nil {
-			return nil
+			return xml.StartElement{}
 		}
 		element, ok := token.(xml.StartElement)
 		if !ok {
 			continue
 		}
-		if skip > 0 {
-			skip--
-			continue
+		if skip == 0 {
+			return element
 		}
-
-		attributes := map[string]string{}
-		for _, a := range element.Attr {
-			if a.Name.Space == "" {
-				attributes[a.Name.Local] = a.Value
-			}
-		}
-		return attributes
+		skip--
 	}
+}
+
+// attribute returns the value of an attribute without a prefix, or "".
+func attribute(element xml.StartElement, name string) string {
+	a, _ := lists.Find(element.Attr, func(a xml.Attr) bool { return a.Name == xml.Name{Local: name} })
+	return a.Value
 }
 
 var xmlComment = regexp.MustCompile(`(?s)<!--.*?-->`)

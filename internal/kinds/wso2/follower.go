@@ -121,6 +121,7 @@ func (f *follower) readSettings() {
 	f.atRest = f.atRest && f.settings.timers == earlier.timers
 	f.ledger.Dialect = f.settings.product.Log
 	f.ledger.Timers = f.settings.timers
+	f.ledger.APIsFromDatabase = f.settings.apisFromDatabase
 	f.ledger.Delay = delayFor(f.tree.Delay, f.settings.timers)
 }
 
@@ -148,6 +149,7 @@ func (f *follower) look(facts artifact.Facts) artifact.Report {
 			return artifact.Delay{Time: f.ledger.Delay, Why: "the tree cannot be read: " + err.Error()}.Look(facts)
 		}
 		f.report = f.ledger.Report(f.commits.committed(facts.View))
+		f.report.Items = slices.DeleteFunc(f.report.Items, f.isLossOfIgnoredFile)
 		f.commits.addOthers(&f.report, facts.View, f.ledger)
 		f.atRest = f.ledger.AtRest() && len(f.commits.delayed) == 0
 	} else if !f.deaf {
@@ -158,6 +160,11 @@ func (f *follower) look(facts artifact.Facts) artifact.Report {
 		f.save()
 	}
 	return f.withSilence(f.report)
+}
+
+// isLossOfIgnoredFile reports whether a save only seems lost, because the ledger does not see its file.
+func (f *follower) isLossOfIgnoredFile(it artifact.Item) bool {
+	return it.State == artifact.Lost && f.tree.Ignore.Match(manifest.Path(it.Path), false)
 }
 
 // withSlowPoll adds an item for the whole tree while a change has its time. Commands then wait longer than they do by default.
@@ -214,7 +221,7 @@ func (f *follower) step(now time.Time, paths []manifest.Path) error {
 	if !f.scanned || !f.log.parser.Empty() {
 		f.ledger.Layout.Real, _ = vfs.Pass(f.mount, "stat", func() (string, error) { return filepath.EvalSymlinks(f.dir) }, nil)
 	}
-	paths = slices.Concat(paths, f.ledger.Concerned(f.log.parser.Entries()), f.ledger.BeingWritten())
+	paths = slices.Concat(paths, f.ledger.Concerned(f.log.parser.Entries()), f.ledger.BeingWritten(now))
 	if !f.scanned || f.log.gap {
 		paths = append(paths, "")
 	}

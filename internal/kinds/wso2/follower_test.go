@@ -194,12 +194,16 @@ func TestNames(t *testing.T) {
 	for _, c := range []struct{ kind, content, want string }{
 		{"api", `<?xml version="1.0"?><!-- <a name="x"/> --><api name="admin--shop" version="v1"/>`, "admin--shop:vv1"},
 		{"api", `<api name="half">`, ""},
+		{"api", `<api name="whole"><resource/></api>` + "\r\n", "whole"},
+		{"api", `<api name="remark"></api><!-- a -->`, "remark"},
+		{"sequences", `<sequence name="half"><sequence key="inner"></sequence>`, ""},
 		{"local-entries", `<localEntry key="k"/>`, "k"},
 		{deployer.CARs, carOf(false), "shop_1.0.0"},
 		{deployer.CARs, carOf(true), "com.example__shop__1.0.0"},
 	} {
-		if got := nameOf(c.kind, strings.NewReader(c.content), int64(len(c.content))); got != c.want {
-			t.Errorf("%.40q has the name %q", c.content, got)
+		digest, got, err := new(scan).read(c.kind, strings.NewReader(c.content), int64(len(c.content)))
+		if got != c.want || digest != manifest.DigestOf([]byte(c.content)) || err != nil {
+			t.Errorf("%.40q has the name %q, the digest %s and the error %v", c.content, got, digest, err)
 		}
 	}
 }
@@ -214,5 +218,34 @@ func BenchmarkLog(b *testing.B) {
 		r := newLogReader(i.home, i.tree.Proc)
 		r.read()
 		i.check(r.err)
+	}
+}
+
+func TestANewAPIIsLostOnlyIfItShouldHaveAFile(t *testing.T) {
+	const file = "synapse-configs/default/api/new.xml"
+	for name, c := range map[string]struct {
+		prepare func(*installation)
+		isLost  bool
+	}{
+		"it is never written": {func(*installation) {}, true},
+		"no event reports it": {prepare: func(i *installation) { i.write(carbon.ServerDir+"/"+file, `<api name="new"/>`, 0) }},
+		"it comes from the database": {prepare: func(i *installation) {
+			i.write("repository/conf/deployment.toml", "[apim.sync_runtime_artifacts.gateway]\n", 0)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			i := newInstallation(t)
+			i.start()
+			f := Gateway{}.Follow(i.tree)
+			f.Look(artifact.Facts{Now: time.Now()})
+			i.log(record("DependencyTracker", "API : new was added to the Synapse configuration successfully"))
+			f.Look(artifact.Facts{Now: time.Now()})
+
+			c.prepare(i)
+			report := f.Look(artifact.Facts{Now: time.Now().Add(11 * time.Second)})
+			if got := report.Of(file, manifest.Digest{}); (got.State == artifact.Lost) != c.isLost {
+				t.Error(got)
+			}
+		})
 	}
 }

@@ -24,6 +24,8 @@ type settings struct {
 	product carbon.Product
 	timers  carbon.Timers
 
+	apisFromDatabase bool
+
 	isRead  bool
 	times   [len(settingsFiles)]time.Time // of those files
 	started time.Time                     // see process
@@ -51,7 +53,9 @@ func (s settings) look() settings {
 
 	next.isRead = true
 	next.product = carbon.ProductOf(s.home)
-	next.timers = next.product.SettingsIn(s.home).Timers()
+	stated := next.product.SettingsIn(s.home)
+	next.apisFromDatabase = stated.APIsComeFromDatabase()
+	next.timers = stated.Timers()
 	if awaitsRestart := !next.started.IsZero() && edited.Sub(next.started) > renderTime; awaitsRestart {
 		next.timers = slower(s.timers, next.timers)
 	}

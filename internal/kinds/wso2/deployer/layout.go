@@ -61,6 +61,10 @@ type Layout struct {
 
 // split returns the tenant of a path of the tree, and the path below that tenant's directory.
 func (y Layout) split(p manifest.Path) (tenant, rest string) {
+	if y.Inside == carbon.ServerDir { // the usual tree needs no new string
+		return SuperTenant, string(p)
+	}
+
 	full := y.Inside + "/" + string(p)
 	if rest, ok := strings.CutPrefix(full, carbon.ServerDir+"/"); ok {
 		return SuperTenant, rest

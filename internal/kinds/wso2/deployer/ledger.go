@@ -55,6 +55,8 @@ type Ledger struct {
 	Dialect carbon.Dialect `json:"-"`
 	Timers  carbon.Timers  `json:"-"`
 	Delay   time.Duration  `json:"-"` // how long a change is waited for if no answer can be expected
+	// APIsFromDatabase is set if the gateway gets APIs that never have a file.
+	APIsFromDatabase bool `json:"-"`
 
 	Files   map[manifest.Path]*file `json:"files"`
 	Tenants map[string]*tenant      `json:"tenants"`
@@ -399,9 +401,11 @@ func (f *file) unloaded() {
 
 func (l *Ledger) tenant(id string) *tenant {
 	t := l.Tenants[id]
-	if t == nil {
-		t = &tenant{}
+	if t != nil {
+		return t
 	}
+
+	t = &tenant{}
 	if len(l.Tenants) < maxNames+len(l.Files) {
 		l.Tenants[id] = t
 	}

@@ -12,7 +12,6 @@ import (
 // This file has the words of the product. A message counts only if it comes from its own logger and begins the record.
 
 var (
-	deployedMessage   = regexp.MustCompile(`^[\w ]+?(?: named '|: )(.+?)'? has been (?:deployed|updated?) from (?:the )?file ?: (.+)$`)
 	undeployedMessage = regexp.MustCompile(`^[\w ]+ named '(.+)' has been undeployed$`)
 	restoredMessage   = regexp.MustCompile(`^[\w ]+ named '(.+)' has been restored$`)
 	failedMessage     = regexp.MustCompile(`^(?:(?:Deployment|Update) of the Synapse Artifact from file :|` +
@@ -21,9 +20,6 @@ var (
 	restoringMessage = regexp.MustCompile(`^Restoring the (?:existing )?artifact into the file : (.+)$`)
 	// unpackedCAR matches the place to which a CAR is unpacked. Its name follows the time in milliseconds.
 	unpackedCAR = regexp.MustCompile(`/tmp/carbonapps/[^/]+/(\d{13})([^/]+\.car)(?:/|$)`)
-
-	// trackerMessage does not match the artifacts of a CAR, because the name of the CAR follows there.
-	trackerMessage = regexp.MustCompile(`^([\w ]+?) : (.+) was +(added|updated|removed) (?:to|from) the Synapse configuration successfully$`)
 
 	carBegunMessage   = regexp.MustCompile(`^Deploying Carbon Application : (.+\.car)\.\.\.$`)
 	carEndedMessage   = regexp.MustCompile(`^Successfully (Deployed|Undeployed) Carbon Application : (.+?) ?(?:\{[^}]*\})?$`)
@@ -117,8 +113,8 @@ func deployerEntry(kind, text string) Entry {
 	if kind == "" {
 		return Entry{Event: Working}
 	}
-	if m := deployedMessage.FindStringSubmatch(text); m != nil {
-		return Entry{Event: Deployed, Kind: kind, Name: m[1], File: m[2]}
+	if name, file, ok := cutDeployed(text); ok {
+		return Entry{Event: Deployed, Kind: kind, Name: name, File: file}
 	}
 	if m := restoredMessage.FindStringSubmatch(text); m != nil {
 		return Entry{Event: Restored, Kind: kind, Name: m[1]}
@@ -127,6 +123,24 @@ func deployerEntry(kind, text string) Entry {
 		return Entry{Event: Undeployed, Kind: kind, Name: m[1]}
 	}
 	return Entry{Event: Working}
+}
+
+// cutDeployed returns the parts of "KIND named 'NAME' has been deployed from file : FILE", whose words differ by kind.
+// A pattern would take most of the time of a large import.
+func cutDeployed(text string) (name, file string, ok bool) {
+	subject, rest, _ := strings.Cut(text, " has been ")
+	verb, rest, _ := strings.Cut(rest, " from ")
+	noun, file, hasFile := strings.Cut(rest, ": ")
+	isSuccess := verb == "deployed" || verb == "updated" || verb == "update"
+	if !isSuccess || !hasFile || strings.TrimSpace(strings.TrimPrefix(noun, "the ")) != "file" {
+		return "", "", false
+	}
+
+	if _, quoted, ok := strings.Cut(subject, " named '"); ok {
+		return strings.TrimSuffix(quoted, "'"), file, true
+	}
+	_, name, ok = strings.Cut(subject, ": ")
+	return name, file, ok
 }
 
 func failureEntry(text string) Entry {
@@ -156,21 +170,31 @@ func unpackedFrom(file string) (car string, at time.Time) {
 	return m[2], time.UnixMilli(milliseconds + 1)
 }
 
+// trackerEntry reads "KIND : NAME was added to the Synapse configuration successfully", and the same for an update and a removal.
+// For an artifact of a CAR, the name of the CAR follows, and the line is left out.
 func trackerEntry(text string) Entry {
-	m := trackerMessage.FindStringSubmatch(text)
-	if m == nil {
+	text, isWhole := strings.CutSuffix(text, " the Synapse configuration successfully")
+	word, text, _ := strings.Cut(text, " : ")
+	at := strings.LastIndex(text, " was ")
+	if !isWhole || at <= 0 {
 		return Entry{}
 	}
 
-	e := Entry{Event: Added, Name: m[2], Kind: dirWhere(func(k synapseKind) bool { return strings.EqualFold(k.word, m[1]) })}
+	e := Entry{Event: Added, Name: text[:at], Kind: dirWhere(func(k synapseKind) bool { return strings.EqualFold(k.word, word) })}
 	builtIn := e.Name == "SERVER_HOST" || e.Name == "SERVER_IP" // these entries have no file
-	if e.Kind == "" || builtIn {
+	if e.Kind == "" || word == "" || builtIn {
 		return Entry{}
 	}
-	if m[3] == "removed" {
+
+	switch verb, _, _ := strings.Cut(strings.TrimSpace(text[at+len(" was "):]), " "); verb {
+	case "added":
+	case "updated":
+		e.OfUpdate = true
+	case "removed":
 		e.Event = Removed
+	default:
+		return Entry{}
 	}
-	e.OfUpdate = m[3] == "updated"
 	return e
 }
 

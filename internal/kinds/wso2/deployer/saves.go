@@ -55,10 +55,16 @@ func (l *Ledger) isSaving(p manifest.Path) bool {
 }
 
 // BeingWritten returns the files that the admin service is about to write. No event may report that on a mount.
-func (l *Ledger) BeingWritten() (paths []manifest.Path) {
-	for _, key := range slices.Sorted(maps.Keys(l.Saves)) {
-		paths = append(paths, l.withName(key)...)
+// Before a save without a file is given up, the empty path asks for a look at all files.
+func (l *Ledger) BeingWritten(now time.Time) (paths []manifest.Path) {
+	for key, s := range l.Saves {
+		named := l.withName(key)
+		paths = append(paths, named...)
+		if len(named) == 0 && !l.explains(s, now) {
+			paths = append(paths, "")
+		}
 	}
+	slices.Sort(paths)
 	return paths
 }
 
@@ -169,7 +175,7 @@ func (l *Ledger) giveUpSave(key string) {
 	}
 
 	files := lists.Filter(l.withName(key), func(p manifest.Path) bool { return !l.Files[p].Gone() || l.ahead[p] })
-	isNew := len(files) == 0
+	isNew := len(files) == 0 && !l.APIsFromDatabase
 	isUnwritten := len(files) == 1 && s.Replaces && !l.ahead[files[0]] && l.Files[files[0]].Since.Before(s.First)
 	if isNew || isUnwritten {
 		l.lose(key, "It has not written that change into the file. No other gateway serves it, and neither does this one after a restart.")
