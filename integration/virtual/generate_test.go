@@ -21,6 +21,7 @@ type generator struct {
 	*rand.Rand
 	script    strings.Builder
 	kind      vcluster.Kind
+	micro     bool // its WSO2 is Micro Integrator
 	gateways  []string
 	nodes     []string
 	sites     []seededSite
@@ -52,7 +53,14 @@ func generate(seed uint64) string {
 	if shape.extra != "" {
 		g.join(string(shape.extra), shape.extra)
 	}
-	g.say("cluster %s %d %s", g.kind, shape.gateways, shape.extra)
+	product := g.kind
+	if seed%8 == 3 {
+		product, g.micro = vcluster.MicroIntegrator, true
+	}
+	g.say("cluster %s %d %s", product, shape.gateways, shape.extra)
+	if seed%14 == 1 {
+		g.say("%s: stop gateway; poll 3s; start gateway", strings.Join(g.gateways, ","))
+	}
 	if g.kind == vcluster.Nginx && seed%8 == 0 { // as on upgraded nodes
 		g.say("all: gatesync config set trees.nginx.hooks.quiet 0s")
 	}
@@ -134,10 +142,12 @@ func (g *generator) episode(busy bool) {
 
 // work lets some users begin, and time pass.
 func (g *generator) work() {
-	if g.kind == vcluster.WSO2 {
+	switch {
+	case g.micro:
+		g.microWork()
+	case g.kind == vcluster.WSO2:
 		g.wso2Work()
-	}
-	if g.kind == vcluster.Nginx {
+	case g.kind == vcluster.Nginx:
 		g.siteWork()
 	}
 	for range 1 + g.IntN(3) {
@@ -188,8 +198,11 @@ func (g *generator) task(n string) string {
 	return fmt.Sprintf("write %s %s; %s", file, text, wait)
 }
 
-// secondTree returns the steps that renew a site's certificate, or change a tenant.
+// secondTree returns the steps that renew a site's certificate, or change a tenant or a CAR.
 func (g *generator) secondTree(n, text string) string {
+	if g.micro {
+		return fmt.Sprintf("write server/carbonapps/own-%s.car %s; gatesync wait", n, text)
+	}
 	if g.kind == vcluster.WSO2 {
 		return fmt.Sprintf("write tenants/1/synapse-configs/default/api/%s.xml %s; gatesync wait", n, text)
 	}
@@ -237,8 +250,12 @@ func (g *generator) reinstall() {
 
 // upgrade gives all gateways another version, one after the other.
 func (g *generator) upgrade() {
+	version := "3.2.0"
+	if g.micro {
+		version = "4.6.0"
+	}
 	for _, n := range g.gateways {
-		g.say("%s: reinstall 1s 3.2.0; %s; start gateway; readyz 200 1m", n, pick(g, "sleep 0s", resync+" exits 0"))
+		g.say("%s: reinstall 1s %s; %s; start gateway; readyz 200 1m", n, version, pick(g, "sleep 0s", resync+" exits 0"))
 		g.say("%s: write %s %s; gatesync wait exits 0", pick(g, g.gateways...), artifact(g.kind, "shared"), n)
 	}
 	g.say("settle")

@@ -100,6 +100,8 @@ type oracle struct {
 	removed        map[*vcluster.Node]time.Time // when the directories of its trees were last removed
 	anyReady       time.Time                    // when a gateway was last ready
 	backendOutages map[int]span                 // the last one of each port
+	repeats        map[deployment]int           // see checkRepeats
+	rewrites       map[string]int               // the edits that have left a file as it was; the ledger lacks them
 	violations     []violation
 	counts         map[string]int // of judgements, and of the excuses that were used
 	stopped        bool
@@ -138,6 +140,7 @@ func newOracle(c *vcluster.Cluster) *oracle {
 	return &oracle{
 		c: c, ledger: ledger{}, machines: map[*vcluster.Node]*machine{}, facts: map[fact]bool{}, counts: map[string]int{},
 		removed: map[*vcluster.Node]time.Time{}, disks: map[*vcluster.Node]*longlock.Mutex{}, backendOutages: map[int]span{},
+		repeats: map[deployment]int{}, rewrites: map[string]int{},
 	}
 }
 

@@ -141,6 +141,7 @@ func (o *oracle) record(w *write) {
 func (o *oracle) edited(w *write, replaced string) {
 	defer o.lock()()
 	if replaced == w.content {
+		o.rewrites[w.file]++
 		return
 	}
 	w.replaced = o.ledger.find(w.file, replaced)
@@ -293,7 +294,10 @@ func (o *oracle) holdLock(n *vcluster.Node) (release func()) {
 
 // settled judges the files on which all nodes agree, and begins anew from them.
 func (o *oracle) settled() {
+	o.checkRepeats()
 	defer o.lock()()
+	clear(o.repeats)
+	clear(o.rewrites)
 	first, now := o.c.Gateways()[0], time.Now()
 	files := first.Files()
 	o.judgeLosses(first, files)

@@ -91,7 +91,7 @@ func (s *session) churn(args []string) error {
 func (s *session) busy(args []string) error {
 	for i, n := range s.Gateways() {
 		file := artifact(s.Kind(), "busy-"+n.Name)
-		if dir := map[vcluster.Kind]string{vcluster.Nginx: "certs/", vcluster.WSO2: "tenants/1/"}[s.Kind()]; i%2 == 1 && dir != "" {
+		if dir := map[vcluster.Kind]string{vcluster.Nginx: "certs/", vcluster.WSO2: "tenants/1/"}[s.Kind()]; i%2 == 1 && n.Path(dir) != "" {
 			file = dir + path.Base(file)
 		}
 		s.users.Go(func() {

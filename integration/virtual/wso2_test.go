@@ -26,14 +26,33 @@ const (
 	placeholderWord = "PLACEHOLDER"
 
 	ruleConfirmed rule = "a gateway serves what counts as confirmed"
+	ruleOnce      rule = "a gateway deploys an unchanged file only once"
 )
 
 func wso2Verbs() map[string]verb {
 	return map[string]verb{
-		"save":       {"FILE TEXT [WAIT...]", (*session).save},
-		"rotate-log": {"", func(s *session, _ []string) error { s.node.Gateway.RotateLog(); return nil }},
-		"remove-log": {"", func(s *session, _ []string) error { s.node.Gateway.RemoveLog(); return nil }},
+		"save":           {"FILE TEXT [WAIT...]", (*session).save},
+		"rotate-log":     {"", func(s *session, _ []string) error { s.node.Gateway.RotateLog(); return nil }},
+		"remove-log":     {"", func(s *session, _ []string) error { s.node.Gateway.RemoveLog(); return nil }},
+		"poll":           {"DURATION", (*session).setPoll},
+		"hot-deployment": {"on|off", (*session).setHotDeployment},
 	}
+}
+
+func (s *session) setPoll(args []string) error {
+	d, err := time.ParseDuration(args[0])
+	if err != nil {
+		return err
+	}
+	return s.node.Gateway.SetPoll(d)
+}
+
+func (s *session) setHotDeployment(args []string) error {
+	value, err := oneOf(args, "on", "off")
+	if err != nil {
+		return err
+	}
+	return s.node.Gateway.SetHotDeployment(value == "on")
 }
 
 // save calls the Publisher, and then runs a command that waits.
@@ -102,13 +121,32 @@ func (g *generator) wso2Work() {
 	}
 }
 
+// microWork lets a user change a CAR of Micro Integrator.
+func (g *generator) microWork() {
+	g.versions++
+	n, text := pick(g, g.gateways...), fmt.Sprint("v", g.versions)
+	car := "server/carbonapps/" + pick(g, "shared", n, text) + ".car"
+	switch g.IntN(7) {
+	case 0, 1:
+		g.say("%s: publish %s %s &", n, car, text)
+	case 2:
+		g.say("%[1]s: write %[2]s %[3]s; sleep %[4]s; write %[2]s %[3]sb; gatesync wait &", n, car, text, pick(g, "1s", "5s", "14s"))
+	case 3:
+		g.say("%[1]s: publish %[2]s %[3]s; publish %[2]s %[3]s%[4]s &", n, car, text, missingWord)
+	case 4:
+		g.say("%[1]s: write %[2]s %[3]s; gatesync wait; remove %[2]s; gatesync wait &", n, car, text)
+	case 5:
+		g.say("%s: rotate-log &", n)
+	}
+}
+
 // refusedFile returns a file that a node's gateway refuses or has written back, or "".
 func refusedFile(n *vcluster.Node) string {
 	files := n.Files()
 	return cmp.Or(files.Containing(apim.Missing), files.Containing(apim.Invalid), cmp.Or(n.WrittenBack()...))
 }
 
-// followAdvice corrects the refused files. After that it restarts the gateways for which `status` advises it.
+// followAdvice corrects the refused files, and repeats the lost saves. After that it restarts the gateways for which `status` advises it.
 // False advice is not followed, so the cluster does not settle.
 func (p *play) followAdvice() {
 	corrected := map[string]bool{}
@@ -116,6 +154,13 @@ func (p *play) followAdvice() {
 		if file := refusedFile(n); file != "" && !corrected[file] {
 			corrected[file] = true
 			step := []string{"publish", file, "corrected at " + p.Timeline.Elapsed().String(), "--wait", "none"}
+			(&session{play: p, node: n}).run(line{node: n.Name, steps: [][]string{step}})
+		}
+	}
+	for _, n := range p.Gateways() {
+		if file := lostSave(n); file != "" && n.Gateway.HasLostSave(file) && !corrected[file] {
+			corrected[file] = true
+			step := []string{"save", file, "saved again at " + p.Timeline.Elapsed().String()}
 			(&session{play: p, node: n}).run(line{node: n.Name, steps: [][]string{step}})
 		}
 	}
@@ -132,7 +177,24 @@ func needsRestart(n *vcluster.Node) bool {
 	return strings.Contains(n.Ask("status", "--json").Output, `"advice": "Restart the gateways`)
 }
 
-// refusalLeft returns an error while a refusal needs a user.
+// lostSave returns a file of which `status` says that a node's gateway has lost a save, or "".
+func lostSave(n *vcluster.Node) string {
+	var s status.Status
+	_ = json.NewDecoder(strings.NewReader(n.Ask("status", "--json").Output)).Decode(&s) // without a daemon it says nothing
+	for _, t := range s.Trees {
+		if t.Release == nil || t.Release.Artifacts == nil {
+			continue
+		}
+		for _, it := range t.Release.Artifacts.Items {
+			if it.State == "lost" {
+				return t.Name + "/" + it.Path
+			}
+		}
+	}
+	return ""
+}
+
+// refusalLeft returns an error while a refusal or a lost save needs a user.
 func (p *play) refusalLeft() error {
 	for _, n := range p.Gateways() {
 		if file := refusedFile(n); file != "" {
@@ -140,6 +202,9 @@ func (p *play) refusalLeft() error {
 		}
 		if needsRestart(n) {
 			return fmt.Errorf("the gateway of %s needs a restart", n.Name)
+		}
+		if file := lostSave(n); file != "" {
+			return fmt.Errorf("the gateway of %s has lost a save of %s", n.Name, file)
 		}
 	}
 	return nil
@@ -151,6 +216,7 @@ func (o *oracle) watchConfirmations(ctx context.Context) {
 	before := map[*vcluster.Node]string{}
 	asked := map[*vcluster.Node]time.Time{}
 	for wait.For(ctx, 2*lookInterval) == nil {
+		o.checkRepeats()
 		for _, n := range o.c.Gateways() {
 			if o.c.Kind() != vcluster.WSO2 || !n.Machine.Runs() {
 				delete(before, n)
@@ -213,7 +279,7 @@ func servedAllTheSame(n *vcluster.Node, t status.TreeStatus) (count int) {
 	files, serves := n.Files(), n.Gateway.Serves()
 	for _, it := range t.Release.Artifacts.Items {
 		name := t.Name + "/" + it.Path
-		if it.State != "stuck" && apim.IsArtifact(name) && files[name] != "" && files[name] == serves[name] {
+		if it.State != "stuck" && it.State != "lost" && apim.IsArtifact(name) && files[name] != "" && files[name] == serves[name] {
 			count++
 		}
 	}
@@ -226,5 +292,38 @@ func (o *oracle) checkWriteBacks(n *vcluster.Node) {
 		if !n.Gateway.HasWrittenBack(file) {
 			o.giveUp(ruleBad, fmt.Errorf("%s has received the write-back of %s", n.Name, file))
 		}
+	}
+}
+
+// deployment names a file on one gateway.
+type deployment struct {
+	node *vcluster.Node
+	file string
+}
+
+// checkRepeats objects if a running gateway has deployed a file again with the same content, more often than users have given cause.
+func (o *oracle) checkRepeats() {
+	for _, n := range o.c.Gateways() {
+		for _, repeat := range n.Gateway.TakeRepeated() {
+			o.judgeRepeat(deployment{n, repeat.Name}, repeat.Content)
+		}
+	}
+}
+
+// judgeRepeat allows no repetition for a single change. Each further write may cause one, because it can
+// bring the same content again, replace a version just as the deployer reads it, or be undone before a poll.
+func (o *oracle) judgeRepeat(d deployment, content string) {
+	defer o.lock()()
+	versions := o.ledger.versions(d.file)
+	writes := len(versions) - 1 + o.rewrites[d.file]
+	causes := writes
+	if content != versions[0].content {
+		causes--
+	}
+
+	o.repeats[d]++
+	o.counts["repeated deployments judged"]++
+	if o.repeats[d] > causes {
+		o.report(ruleOnce, fmt.Sprintf("%s has deployed %s again, after %d writes", d.node.Name, d.file, writes))
 	}
 }

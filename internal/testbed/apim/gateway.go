@@ -66,9 +66,10 @@ type Gateway struct {
 	tenants  map[string]*tenant
 
 	loaded   map[string]string // what was last loaded from each file, until the file is deleted or refused
-	repeated []string          // see TakeRepeated
+	repeated []Repeat          // see TakeRepeated
 
 	unwritten []string // what the admin service has changed
+	overtaken []string // what a poll has loaded or dropped in that state
 	saveAt    time.Time
 	requestAt time.Time
 }
@@ -114,20 +115,33 @@ func (g *Gateway) Shutdown(now time.Time) {
 	g.log(superTenant, "INFO", "org.wso2.carbon.core.init.CarbonServerManager", "Shutting down WSO2 API Manager...")
 }
 
-// TakeRepeated returns the artifacts that were deployed again with the content that they had, since the last call.
-func (g *Gateway) TakeRepeated() []string {
+// Repeat is a deployment of an artifact with the content that it had.
+type Repeat struct{ Name, Content string }
+
+// TakeRepeated returns those since the last call.
+func (g *Gateway) TakeRepeated() []Repeat {
 	repeated := g.repeated
 	g.repeated = nil
 	return repeated
 }
 
+// Unsaved returns the artifacts of which a poll has undone a save, and those whose save is not written yet.
+func (g *Gateway) Unsaved() []string { return slices.Concat(g.overtaken, g.unwritten) }
+
 // run puts what was read from a file into memory.
 func (g *Gateway) run(name, content string) {
 	if g.loaded[name] == content && IsArtifact(name) {
-		g.repeated = append(g.repeated, name)
+		g.repeated = append(g.repeated, Repeat{name, content})
 	}
 	g.loaded[name] = content
 	g.running[name] = content
+	g.overtake(name)
+}
+
+func (g *Gateway) overtake(name string) {
+	if slices.Contains(g.unwritten, name) {
+		g.overtaken = append(g.overtaken, name)
+	}
 }
 
 // Serves returns what a client would get, by the names of the files. Its request would load a tenant.
@@ -294,6 +308,7 @@ func (g *Gateway) undeploy(name string) {
 		g.logUndeployed(name)
 	}
 	delete(g.running, name)
+	g.overtake(name)
 }
 
 // deploy reads one file, and returns how long the deployer then sleeps.

@@ -43,6 +43,8 @@ type Gateway struct {
 	disk      *carbonDisk
 	unlogged  bool
 	wroteBack []string
+	unsaved   []string // see apim.Gateway.Unsaved; of the earlier processes
+	repeated  []apim.Repeat
 }
 
 func (g *Gateway) say(event string) { g.n.c.Timeline.Add(g.n.Name+" "+string(g.kind), event) }
@@ -81,6 +83,10 @@ func (g *Gateway) Start() {
 func (g *Gateway) Stop() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.runs() && g.kind == WSO2 {
+		g.carbon.Shutdown(time.Now())
+		g.flushLog()
+	}
 	if g.runs() {
 		g.task.Kill()
 		g.n.c.check(g.hideProcesses())

@@ -15,6 +15,8 @@ const (
 	Nginx Kind = "nginx"
 	// WSO2 has the trees "server" and "tenants". It polls them.
 	WSO2 Kind = "wso2"
+	// MicroIntegrator is WSO2 without tenants and without a Publisher. A cluster of them has the kind WSO2.
+	MicroIntegrator Kind = "wso2mi"
 )
 
 // diskWord stands for the directory of a machine.
@@ -32,6 +34,7 @@ const nginxPackage = "fastcgi.conf fastcgi_params koi-utf koi-win mime.types pro
 // product is what the installation of a gateway leaves on a machine. Paths are relative to the disk.
 type product struct {
 	kind    Kind
+	micro   bool   // see MicroIntegrator
 	home    string // what a reinstall removes
 	version string
 	trees   map[string]string
@@ -64,6 +67,17 @@ func productOf(kind Kind) product {
 				server + "/synapse-configs/default/sequences/main.xml": `<sequence xmlns="http://ws.apache.org/ns/synapse" name="main"/>`,
 			},
 			flags: []string{"--gateway", "wso2={disk}/opt/apim"},
+		}
+	case MicroIntegrator:
+		const server = "opt/mi/repository/deployment/server"
+		return product{
+			kind: WSO2, micro: true, home: "opt/mi", version: "4.5.0", port: "9201", trees: map[string]string{"server": server},
+			stock: map[string]string{
+				"opt/mi/bin/version.txt":                               "WSO2 Micro Integrator v{version}\n",
+				path.Dir(server) + "/" + VersionFile:                   `<api name="_TokenAPI_.xml">{version}</api>` + "\n",
+				server + "/synapse-configs/default/sequences/main.xml": `<sequence xmlns="http://ws.apache.org/ns/synapse" name="main"/>`,
+			},
+			flags: []string{"--gateway", "wso2={disk}/opt/mi", "--health", "http://127.0.0.1:9201/healthz"},
 		}
 	}
 	return product{

@@ -13,9 +13,12 @@ import (
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
 )
 
-// This file runs the model of API Manager on a machine.
+// This file runs the model of API Manager or Micro Integrator on a machine.
 
-const carbonLog = "opt/apim/repository/logs/wso2carbon.log"
+// inHome returns the path of a file of the product.
+func (g *Gateway) inHome(file string) string { return filepath.Join(g.n.Machine.Dir, g.home, file) }
+
+const carbonLog = "repository/logs/wso2carbon.log"
 
 // carbonDisk implements apim.Disk. It collects what the model writes, because a write may wait for a lease.
 type carbonDisk struct {
@@ -49,8 +52,11 @@ func (d *carbonDisk) List() map[string]time.Time {
 
 // startCarbon starts the model. Its caller holds the lock.
 func (g *Gateway) startCarbon(task *vhost.Task) {
+	if g.carbon != nil {
+		g.unsaved = append(g.unsaved, g.carbon.Unsaved()...)
+	}
 	g.disk = &carbonDisk{n: g.n}
-	g.carbon = apim.Start(time.Now(), g.disk, apim.Stock(g.version))
+	g.carbon = apim.Start(time.Now(), g.disk, g.carbonSettings())
 	g.loads++
 	g.flushLog()
 
@@ -75,6 +81,7 @@ func (g *Gateway) advanceCarbon(task *vhost.Task) (next time.Time, writes [][2]s
 	}
 
 	next = g.carbon.Advance(time.Now())
+	g.repeated = append(g.repeated, g.carbon.TakeRepeated()...)
 	g.flushLog()
 	writes = g.disk.writes
 	g.disk.writes = nil
@@ -98,7 +105,7 @@ func (g *Gateway) flushLog() {
 			g.say(strings.TrimSpace(message))
 		}
 	}
-	g.n.c.check(appendFile(filepath.Join(g.n.Machine.Dir, carbonLog), text))
+	g.n.c.check(appendFile(g.inHome(carbonLog), text))
 }
 
 func appendFile(path, text string) error {
@@ -120,7 +127,7 @@ func appendFile(path, text string) error {
 func (g *Gateway) Save(name, content string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.runs() || g.kind != WSO2 {
+	if !g.runs() || g.kind != WSO2 || g.micro {
 		return false
 	}
 	g.carbon.Save(time.Now(), name, content)
@@ -135,11 +142,27 @@ func (g *Gateway) NeedsRestart() bool {
 	return g.carbon != nil && g.carbon.NeedsRestart()
 }
 
+// HasLostSave reports whether a save of a file has ever been undone on this gateway, or is not written.
+func (g *Gateway) HasLostSave(name string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.carbon != nil && slices.Contains(slices.Concat(g.unsaved, g.carbon.Unsaved()), name)
+}
+
+// TakeRepeated returns the artifacts that WSO2 has deployed again with the content that they had, since the last call.
+func (g *Gateway) TakeRepeated() []apim.Repeat {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	repeated := g.repeated
+	g.repeated = nil
+	return repeated
+}
+
 // RotateLog gives the log of WSO2 the name of an earlier part, and begins an empty one.
 func (g *Gateway) RotateLog() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	path := filepath.Join(g.n.Machine.Dir, carbonLog)
+	path := g.inHome(carbonLog)
 	if os.Rename(path, fmt.Sprint(path, ".", time.Now().UnixMilli())) == nil { // a new installation has none
 		g.n.c.check(appendFile(path, ""))
 	}
@@ -150,7 +173,7 @@ func (g *Gateway) RemoveLog() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.unlogged = true
-	g.n.c.check(os.RemoveAll(filepath.Join(g.n.Machine.Dir, filepath.Dir(carbonLog))))
+	g.n.c.check(os.RemoveAll(g.inHome(filepath.Dir(carbonLog))))
 }
 
 // WrittenBack returns the files of the node that some gateway has written back.

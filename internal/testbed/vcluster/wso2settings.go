@@ -1,0 +1,54 @@
+package vcluster
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/apim"
+)
+
+// This file keeps the settings of WSO2 on its disk, where gatesync reads them, too.
+
+const (
+	pollSettings = "<Server><Axis2Config><DeploymentUpdateInterval> %d </DeploymentUpdateInterval></Axis2Config></Server>"
+	hotSettings  = `<axisconfig><parameter name="hotdeployment"> %t </parameter></axisconfig>`
+
+	pollFile = "carbon.xml"
+	hotFile  = "axis2/axis2.xml"
+)
+
+func (g *Gateway) settingsPath(file string) string {
+	if g.micro {
+		return g.inHome(path.Join("conf", file))
+	}
+	return g.inHome(path.Join("repository/conf", file))
+}
+
+// SetPoll changes the time between two polls, from the next start on.
+func (g *Gateway) SetPoll(d time.Duration) error {
+	return g.n.Machine.WriteFile(g.settingsPath(pollFile), fmt.Appendf(nil, pollSettings, d/time.Second))
+}
+
+// SetHotDeployment switches the polls on or off, from the next start on.
+func (g *Gateway) SetHotDeployment(on bool) error {
+	return g.n.Machine.WriteFile(g.settingsPath(hotFile), fmt.Appendf(nil, hotSettings, on))
+}
+
+func (g *Gateway) carbonSettings() apim.Settings {
+	s := apim.Stock(g.version)
+	s.Micro = g.micro
+
+	var seconds time.Duration
+	if _, err := fmt.Sscanf(g.settingsText(pollFile), pollSettings, &seconds); err == nil {
+		s.Poll = seconds * time.Second
+	}
+	s.NoHotDeployment = g.settingsText(hotFile) == fmt.Sprintf(hotSettings, false)
+	return s
+}
+
+func (g *Gateway) settingsText(file string) string {
+	text, _ := os.ReadFile(g.settingsPath(file)) // the stock installation has none
+	return string(text)
+}
