@@ -170,29 +170,28 @@ func unpackedFrom(file string) (car string, at time.Time) {
 	return m[2], time.UnixMilli(milliseconds + 1)
 }
 
-// trackerEntry reads "KIND : NAME was added to the Synapse configuration successfully", and the same for an update and a removal.
-// For an artifact of a CAR, the name of the CAR follows, and the line is left out.
+// trackerEndings has what follows "KIND : NAME was" in a line of the dependency tracker.
+// They do not match the artifacts of a CAR, because the name of the CAR follows there.
+var trackerEndings = map[string]Entry{
+	"added to the Synapse configuration successfully":     {Event: Added},
+	"updated from the Synapse configuration successfully": {Event: Added, OfUpdate: true},
+	"updated to the Synapse configuration successfully":   {Event: Added, OfUpdate: true},
+	"removed from the Synapse configuration successfully": {Event: Removed},
+}
+
 func trackerEntry(text string) Entry {
-	text, isWhole := strings.CutSuffix(text, " the Synapse configuration successfully")
+	const verb = " was "
 	word, text, _ := strings.Cut(text, " : ")
-	at := strings.LastIndex(text, " was ")
-	if !isWhole || at <= 0 {
+	at := strings.LastIndex(text, verb)
+	if at <= 0 || word == "" {
 		return Entry{}
 	}
 
-	e := Entry{Event: Added, Name: text[:at], Kind: dirWhere(func(k synapseKind) bool { return strings.EqualFold(k.word, word) })}
+	e := trackerEndings[strings.TrimSpace(text[at+len(verb):])]
+	e.Name = text[:at]
+	e.Kind = dirWhere(func(k synapseKind) bool { return strings.EqualFold(k.word, word) })
 	builtIn := e.Name == "SERVER_HOST" || e.Name == "SERVER_IP" // these entries have no file
-	if e.Kind == "" || word == "" || builtIn {
-		return Entry{}
-	}
-
-	switch verb, _, _ := strings.Cut(strings.TrimSpace(text[at+len(" was "):]), " "); verb {
-	case "added":
-	case "updated":
-		e.OfUpdate = true
-	case "removed":
-		e.Event = Removed
-	default:
+	if e.Event == 0 || e.Kind == "" || builtIn {
 		return Entry{}
 	}
 	return e
