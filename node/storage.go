@@ -248,6 +248,7 @@ func (n *storage) openLog() (err error) {
 	n.log, err = raftstore.Open(raftstore.Config{
 		Dir: n.dir.Raft(), ID: n.file.Node, Stream: n.server.Raft(), Links: n.server.Links(), Log: n.logger,
 		Forward: n.forward, Tuning: n.opts.Tuning, Reserve: logReserve(n.cfg), Loops: &n.loops, MayLead: n.lineage.MayLead,
+		MayLackLockHolder: n.lineage.MayLackLockHolder,
 		// Each start has its own range, because a restored log has forgotten which sequences were used.
 		FirstSequence: n.file.CurrentIncarnation().Number()<<40 + n.file.Starts<<32, KnownRevision: n.treesRevision,
 		KeepContent: func(files [][]byte) error { return n.blobs.PutDurable(files) }, // no changeset arrives before Run

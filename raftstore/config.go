@@ -39,6 +39,9 @@ type Config struct {
 
 	// MayLead reports whether this node may stand for election, and commit as the leader. It may be nil and must not block.
 	MayLead func() bool
+	// MayLackLockHolder reports whether a run may still hold a lock that only another log has granted.
+	// The leader then grants no lock. It may be nil and must not block.
+	MayLackLockHolder func() bool
 
 	// KeepContent makes the files inside log entries durable, before these entries are stored. It may
 	// be nil if no changeset has content.

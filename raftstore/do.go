@@ -12,7 +12,9 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/policy/lease"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -135,6 +137,9 @@ func (s *Store) ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, u
 	if s.raft.State() != raft.Leader || s.Silent() || !s.cfg.MayLead() {
 		return nil, 0, s.notLeader()
 	}
+	if lock := s.withheldLock(cmd.GetPutLock()); lock != nil {
+		return &pb.Outcome{Lock: lock}, 0, nil
+	}
 	if err := s.room(); err != nil {
 		return nil, 0, cluster.NotCommitted(err)
 	}
@@ -150,6 +155,14 @@ func (s *Store) ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, u
 	case <-s.life.Done():
 		return nil, 0, ErrClosed
 	}
+}
+
+// withheldLock returns the answer to a request for a lock that this leader may not grant yet, or nil.
+func (s *Store) withheldLock(req *pb.PutLock) *pb.Lock {
+	if req == nil || s.cfg.MayLackLockHolder == nil || !s.cfg.MayLackLockHolder() {
+		return nil
+	}
+	return lease.Withhold(req, lists.Named(s.Locks(), req.GetLock().GetName()))
 }
 
 type answer struct {

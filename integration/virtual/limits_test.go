@@ -81,10 +81,11 @@ func (o *oracle) outgrown(since time.Time) bool {
 	return o.facts[pair] && (o.facts[rebuilt] || o.facts[restoredLog]) && slices.ContainsFunc(o.troubled(never, grown), away)
 }
 
+// excusesOverlap does not accept the restored voter of a pair, because only one of its two logs has a leader at a time.
 func (o *oracle) excusesOverlap(taker, holder *vcluster.Node) bool {
 	now := time.Now()
-	return o.excuse(limitFrozenLock, o.of(holder).had(now.Add(-reconnectTime), frozen)) ||
-		o.excusesFork(taker, now) || o.excusesFork(holder, now)
+	hasOwnCluster := func(n *vcluster.Node) bool { return o.forkOf(n, now) != limitPairFork && o.excusesFork(n, now) }
+	return o.excuse(limitFrozenLock, o.of(holder).had(now.Add(-reconnectTime), frozen)) || hasOwnCluster(taker) || hasOwnCluster(holder)
 }
 
 // failedMachines counts the machines that have had a fault around the beginning of an outage, or have not been ready since one.

@@ -165,6 +165,9 @@ func (l *locker) take(ctx context.Context, o LockOptions) error {
 			continue // the next request takes it
 		case err != nil && (late || time.Since(answered) > lease.Validity):
 			return fmt.Errorf("the command did not run: %w", err)
+		case late && lease.Withheld(state):
+			return fmt.Errorf("the command did not run, because no lock is granted for %s after the only voter was restored "+
+				"or has started alone: try again, or use a longer --timeout", lease.Expiry)
 		case late:
 			return fmt.Errorf("the command did not run, because %s still holds the lock after %s", text.Name(state.GetNode()), o.Timeout)
 		}

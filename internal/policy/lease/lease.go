@@ -57,7 +57,7 @@ func (l *Lease) Request(action pb.PutLock_Action) *pb.PutLock {
 // Answered records the state of the lock after a request that was sent at some time.
 func (l *Lease) Answered(state *pb.Lock, sent time.Time) {
 	own, changed := state.GetHolder() == l.own.GetHolder(), l.other != nil && !proto.Equal(state, l.other)
-	byExpiry := Expired(state) || own && Expired(l.other)
+	byExpiry := isMark(state) || own && isMark(l.other)
 	l.wasInUse = l.wasInUse || changed && !byExpiry
 	if own {
 		l.validUntil, l.other = sent.Add(Validity), nil
@@ -65,6 +65,9 @@ func (l *Lease) Answered(state *pb.Lock, sent time.Time) {
 		l.validUntil, l.other = time.Time{}, state
 	}
 }
+
+// isMark reports whether the state of a lock names no run.
+func isMark(l *pb.Lock) bool { return Expired(l) || Withheld(l) }
 
 // ValidUntil returns until when the run may work. It is zero if the run does not hold the lock.
 func (l *Lease) ValidUntil() time.Time { return l.validUntil }

@@ -45,6 +45,7 @@ func TestOnlyALivingHolderCountsAsUse(t *testing.T) {
 		"expired":          {[]*pb.Lock{held("a", 1), held("a", 1), mark, own}, false},
 		"renewed":          {[]*pb.Lock{held("a", 1), held("a", 2)}, true},
 		"released":         {[]*pb.Lock{held("a", 1), own}, true},
+		"withheld":         {[]*pb.Lock{held(unknownHolder, 0), own}, false},
 		"taken by another": {[]*pb.Lock{held("a", 1), mark, held("b", 1)}, true},
 	} {
 		l := New("job", "own", "gw1")
@@ -53,6 +54,28 @@ func TestOnlyALivingHolderCountsAsUse(t *testing.T) {
 		}
 		if l.WasInUse() != c.want {
 			t.Errorf("%s: WasInUse is %t", name, !c.want)
+		}
+	}
+}
+
+func TestWithholdStopsOnlyNewRuns(t *testing.T) {
+	const take, renew = pb.PutLock_TAKE, pb.PutLock_RENEW
+	mark := held(expiredHolder, 0)
+	for name, c := range map[string]struct {
+		action     pb.PutLock_Action
+		asked, now *pb.Lock
+		want       string
+	}{
+		"a free lock":             {take, held("a", 1), nil, unknownHolder},
+		"an expired lock":         {take, held("a", 1), mark, unknownHolder},
+		"the lock of another run": {take, held("a", 1), held("b", 1), "b"},
+		"a repeated request":      {take, held("a", 2), held("a", 1), ""},
+		"a renewal":               {renew, held("a", 2), held("a", 1), ""},
+		"a renewal that is late":  {renew, held("a", 2), nil, ""},
+		"the mark of an expiry":   {take, mark, held("a", 1), ""},
+	} {
+		if got := Withhold(&pb.PutLock{Action: c.action, Lock: c.asked}, c.now).GetHolder(); got != c.want {
+			t.Errorf("%s: the answer has the holder %q, want %q", name, got, c.want)
 		}
 	}
 }

@@ -18,6 +18,26 @@ const (
 // Expired reports whether a lock is marked as expired.
 func Expired(l *pb.Lock) bool { return l.GetHolder() == expiredHolder }
 
+// unknownHolder stands for a run that may have got the lock from another log. It is only in answers, and never in the log.
+const unknownHolder = "unknown"
+
+// Withheld reports whether a lock is free in the log, and the leader does not grant it yet.
+func Withheld(l *pb.Lock) bool { return l.GetHolder() == unknownHolder }
+
+// Withhold is for a leader whose log may lack a holder. It returns the answer to a request that could begin a new run,
+// and nil for any other request. now is the lock in the log, or nil.
+func Withhold(req *pb.PutLock, now *pb.Lock) *pb.Lock {
+	asked := req.GetLock()
+	switch {
+	case req.GetAction() != pb.PutLock_TAKE, Expired(asked), asked.GetHolder() == now.GetHolder():
+		return nil
+	case now != nil && !Expired(now):
+		return now
+	default:
+		return &pb.Lock{Name: asked.GetName(), Holder: unknownHolder, Node: "an unknown holder"}
+	}
+}
+
 // Watch measures how long each lock has been unchanged. The zero value is ready.
 type Watch struct{ seen map[string]sighting }
 

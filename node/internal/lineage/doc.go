@@ -20,7 +20,8 @@
 //   - decide turns all recent meetings into this node's next step (decide.go).
 //
 // A Guard remembers the meetings and makes contact (guard.go). A step that changes the log stops the node, and Complete
-// carries it out (steps.go). released.go has all that nodes and logs of earlier releases need.
+// carries it out (steps.go). holders.go says how long a lock of the other log may last.
+// released.go has all that nodes and logs of earlier releases need.
 //
 // The transport and Raft call the Guard from any goroutine.
 package lineage

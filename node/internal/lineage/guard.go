@@ -82,6 +82,7 @@ type Guard struct {
 	surveyed   bool
 	replaced   replacement
 	replacedAt time.Time
+	rivals     rivals
 }
 
 // contact is a meeting with its circumstances.
@@ -97,7 +98,14 @@ func (g *Guard) Open(n Node) {
 	g.node, g.contacts, g.calling = n, map[cluster.NodeID]contact{}, map[string]bool{}
 	all, voters := g.servers()
 	unaccompanied := len(all) == 1 && len(g.addresses(facts{self: &summary{Address: n.File.Address}})) == 0
-	g.update(func() { g.alone, g.surveyed = slices.Equal(voters, []cluster.NodeID{n.File.Node}), unaccompanied })
+	isOther := func(m cluster.Member) bool { return m.ID != n.File.Node }
+	g.update(func() {
+		g.alone = slices.Equal(voters, []cluster.NodeID{n.File.Node})
+		g.surveyed = unaccompanied
+		if g.alone && slices.ContainsFunc(n.Book.Members(), isOther) {
+			g.rivals.startAlone(time.Now())
+		}
+	})
 	g.open.Store(true)
 }
 
@@ -138,6 +146,7 @@ func (g *Guard) remember(c contact) {
 		}
 		g.forgetAt(c.dialed)
 		g.contacts[c.theirs.Node] = c
+		g.rivals.meet(c)
 	})
 }
 
