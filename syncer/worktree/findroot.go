@@ -153,6 +153,10 @@ func (k *rootKeeper) recognize(found *Found, first, remake, watched bool) error 
 		found.Fresh, err = k.checkMarked(found, m, saved, earlier, watched)
 	}
 	found.Marker, found.Older = m.Made, m.Older
+	if err == nil && k.isNewerThanRecords(m, saved, found.Root.identity) {
+		k.logger.Warn("the data directory was restored to a state from before this node rejoined; the tree's directory is still the same")
+		err = k.recordMarker(m.Made)
+	}
 
 	// A new or a repaired marker answers some of the errors.
 	mayMark := first || remake
@@ -172,6 +176,15 @@ func (k *rootKeeper) recognize(found *Found, first, remake, watched bool) error 
 		err = k.writeMarker(root, found.Marker, false)
 	}
 	return err
+}
+
+// isNewerThanRecords reports whether this node has renamed the marker of the recorded directory at a rejoin that the records
+// do not know. They were then restored, and still describe an earlier state of this directory. Its new files are edits, and no joiner's.
+func (k *rootKeeper) isNewerThanRecords(m storedMarker, saved rootPlace, identity vfs.RootIdentity) bool {
+	ownLabel := m.label != nil && m.label.Records == k.labels.records
+	sameDirectory := saved.Marker == k.Name() && saved.Same(identity)
+	rejoinedSince := k.recordedGeneration != 0 && m.Generation > k.recordedGeneration && m.Made != saved.Marker
+	return ownLabel && sameDirectory && rejoinedSince
 }
 
 // checkMarked checks that a directory with a marker is the root, and neither a copy nor a restored backup of it.

@@ -48,6 +48,8 @@ type rootKeeper struct {
 	logger *slog.Logger
 	onLost func(why string) // must not block or call the keeper
 	since  uint64           // markers from this generation on belong to this node
+	// recordedGeneration is the generation that the records had when they were opened, or 0.
+	recordedGeneration uint64
 	// onMake saves the name of the marker that the records belong to.
 	onMake func(made string) error
 	// onFound decides what the records say about the found root, and saves that

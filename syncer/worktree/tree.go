@@ -245,6 +245,7 @@ func (t *Tree) resume(known recordState) (out Opened, err error) {
 	if err := t.accounts.substitutes.load(t.records); err != nil {
 		return out, err
 	}
+	t.root.recordedGeneration = known.generation
 	if known, err = t.dropOlderIncarnation(known); err != nil {
 		return out, err
 	}
