@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/internal/tree"
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/node/trees"
@@ -31,7 +32,8 @@ type Options struct {
 	// Visit is set if the node runs for one command only. Then it has no local socket and
 	// no HTTP port, and never becomes a voter.
 	Visit               bool
-	passive, repeatable bool // see lineage.Node
+	passive, repeatable bool             // see lineage.Node
+	found               *tree.FoundFiles // shared by all openings in one call of Serve
 	// Reload makes the node read its settings and the certificates of an own PKI again.
 	Reload <-chan struct{}
 	// Settings reads the settings again, with the place of each value. LogLevel is the level

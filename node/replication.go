@@ -55,7 +55,7 @@ func (n *replication) open() {
 		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: n.opts.Host.BootID(), DryRun: n.opts.DryRun,
 		Visit: n.opts.Visit, Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees,
 		Launcher: n.opts.Launcher, Logger: n.logger, Newest: n.newestSettings, Host: n.opts.Host, LostLock: n.lockRuns.LostLock,
-		Links: n.server.Links(), CompareSites: n.compareSites,
+		Links: n.server.Links(), CompareSites: n.compareSites, Found: n.opts.found,
 		Unwritable: func(id cluster.NodeID) bool {
 			h, _ := n.peers.Last(id)
 			return h.State.GetUnwritable()

@@ -10,6 +10,7 @@ import (
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
 	"github.com/gatesync/gatesync/node/internal/lineage"
+	"github.com/gatesync/gatesync/node/internal/tree"
 	"github.com/gatesync/gatesync/node/members"
 )
 
@@ -57,6 +58,7 @@ func (n *Node) Run(ctx context.Context) error {
 // without this node, or its state is not the cluster's, Serve opens it again, and it rejoins.
 func Serve(ctx context.Context, cfg config.Config, o Options) error {
 	ctx = platform.With(ctx, o.Host)
+	o.found = &tree.FoundFiles{}
 	for {
 		endTurn, err := datadir.Dir(cfg.DataDir).AwaitTurn(ctx, func() {
 			loggerOf(o).Info("waiting for a command that uses the data directory", "process", datadir.Dir(cfg.DataDir).LockHolder())

@@ -71,6 +71,8 @@ type Config struct {
 	VoterFull func() bool
 	// Phase reports how far the log is confirmed in this run. One goroutine calls it. If it is nil, Log.CaughtUp decides.
 	Phase func() loop.LogPhase
+	// Found is loop.State.Found. It may be nil.
+	Found map[manifest.Path]manifest.Entry
 	// Outdated reports whether the disk may be newer than a revision that its records have not reached. The
 	// tree does not take that revision then. One goroutine calls it. It may be nil.
 	Outdated func(manifest.Revision) bool

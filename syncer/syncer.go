@@ -116,6 +116,7 @@ func (s *Syncer) begin(known loop.State) {
 	if known.Ancestors != nil {
 		s.initial.Ancestors = known.Ancestors.Clone()
 	}
+	known.Found = s.cfg.Found
 	s.loop = loop.New(s.cfg.Loop, known)
 	s.starting.Store(s.cfg.ClusterWins && s.loop.Status().Starting)
 	s.newMarkerAllowed.Store(s.cfg.ClusterWins && s.firstRoot == nil)

@@ -261,7 +261,7 @@ func (l *Loop) setAncestor(w *work, a *Ancestor) {
 			l.volumes.add(w.path)
 		}
 		l.gap.agreed(*a)
-		delete(l.unconfirmed.found, w.path)
+		l.unconfirmed.forgetFound(w.path)
 		rev = a.Revision
 	}
 	for len(w.news.chain) > 0 && w.news.chain[0].revision <= rev {

@@ -438,6 +438,8 @@ type Step struct {
 	Ordered bool
 	// Repair is true if it undoes an edit in a tree that takes none.
 	Repair bool
+	// UndoesDeletion is true if a file without an ancestor was deleted at this path, which is then a lost edit.
+	UndoesDeletion bool
 	// Volume is the nearest directory above Path on which a file system was mounted
 	// when disk and log last agreed, with its stamp. The step must find the same one
 	// there. The zero value: none was.

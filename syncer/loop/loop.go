@@ -151,7 +151,7 @@ func New(cfg Config, st State) *Loop {
 		refusals: newRefusals(st.Notes), repairs: repairs{paths: map[manifest.Path]repairCount{}}, firstImport: newFirstImport(cfg, st),
 		readOnly: readOnlyEdits{mode: cfg.Edits, leftover: st.Closed}, earlier: earlierRules{all: st.EarlierRules},
 	}
-	l.unconfirmed = unconfirmed{kept: map[manifest.Path]manifest.Entry{}, found: map[manifest.Path]manifest.Entry{}, ruled: pathSet{}}
+	l.unconfirmed = newUnconfirmed(st)
 	l.drafts = drafts{events: map[manifest.Path]time.Time{}, series: map[manifest.Path]*series{}}
 	if l.anc == nil {
 		l.anc = NewAncestorMap()

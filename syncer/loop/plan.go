@@ -12,6 +12,7 @@ type plan struct {
 	New             *manifest.Node // the committed one, if it is equal
 	Expect          *Ancestor
 	Volume          *Volume // nil: none
+	UndoesDeletion  bool
 	Aside           *Aside
 	Merged          *manifest.Entry
 }
@@ -21,6 +22,7 @@ var nothing Ancestor
 
 func (l *Loop) plan(s Step) *plan {
 	p := &plan{Op: s.Op, Ordered: s.Ordered, Repair: s.Repair, Expect: &nothing, Aside: s.Aside, Merged: s.Merged}
+	p.UndoesDeletion = s.UndoesDeletion
 	p.moved = l.steps.replacements.newNames.has(s.Path)
 	p.New = l.view.Manifest.Node(s.Path)
 	if p.New == nil || *p.New != s.New {
@@ -38,6 +40,7 @@ func (l *Loop) plan(s Step) *plan {
 // full returns the Step at a path.
 func (p *plan) full(at manifest.Path) Step {
 	s := Step{Path: at, Op: p.Op, Ordered: p.Ordered, Repair: p.Repair, New: *p.New, Expect: *p.Expect, Aside: p.Aside, Merged: p.Merged}
+	s.UndoesDeletion = p.UndoesDeletion
 	if p.Volume != nil {
 		s.Volume = *p.Volume
 	}

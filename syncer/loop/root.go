@@ -27,11 +27,11 @@ func (l *Loop) rootGone(why string) {
 // rootFound continues the work in a root that is back, or begins it in a new one.
 func (l *Loop) rootFound(ev RootBack) {
 	l.takeInstalled(ev)
-	clear(l.unconfirmed.found)
 	l.unconfirmed.foreign = ev.Unmarked || ev.Installed || l.unconfirmed.foreign && !ev.Fresh
 	if !l.root.lost() && !ev.Fresh {
 		return
 	}
+	l.unconfirmed.forgetAllFound()
 	l.forget("")
 	if l.now.Sub(l.gap.lostAt) >= l.cfg.Settle { // a deployment swaps the directory in less time
 		l.gap.begin(l.location.LocationChanged)

@@ -1,7 +1,6 @@
 package loop
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -27,11 +26,53 @@ const whyUnconfirmed = "it may be newer than this node's revision, and stays unt
 
 // unconfirmed has the paths that wait for a confirmed view.
 type unconfirmed struct {
-	phase   LogPhase
-	foreign bool                             // the root came without files of this cluster
-	kept    map[manifest.Path]manifest.Entry // what the disk had at each of them
-	found   map[manifest.Path]manifest.Entry // files that the records do not know, as this run has first seen them
-	ruled   pathSet                          // an operator has decided about these paths, so they do not wait
+	phase    LogPhase
+	foreign  bool                             // the root came without files of this cluster
+	kept     map[manifest.Path]manifest.Entry // what the disk had at each of them
+	found    map[manifest.Path]manifest.Entry // files that the records do not know, as they were first seen; see State.Found
+	differed pathSet                          // files of found at whose paths the confirmed log has others
+	ruled    pathSet                          // an operator has decided about these paths, so they do not wait
+}
+
+func newUnconfirmed(st State) unconfirmed {
+	u := unconfirmed{kept: map[manifest.Path]manifest.Entry{}, found: st.Found, differed: pathSet{}, ruled: pathSet{}}
+	if u.found == nil {
+		u.found = map[manifest.Path]manifest.Entry{}
+	}
+	if st.Joiner {
+		u.forgetAllFound()
+	}
+	return u
+}
+
+// compareFound keeps only those found files that are committed.
+func (u *unconfirmed) compareFound(committed *manifest.Manifest) {
+	for p, e := range u.found {
+		c := committed.Entry(p)
+		if c.Same(e) {
+			continue
+		}
+		delete(u.found, p)
+		if c.IsLeaf() {
+			u.differed.add(p)
+		}
+	}
+}
+
+func (u *unconfirmed) forgetFound(p manifest.Path) {
+	delete(u.found, p)
+	u.differed.drop(p)
+}
+
+func (u *unconfirmed) forgetAllFound() {
+	clear(u.found)
+	clear(u.differed)
+}
+
+// wasDeleted reports whether a file that the records do not know has been seen at a path, and is gone.
+func (u *unconfirmed) wasDeleted(p manifest.Path, s sides) bool {
+	wasSeen := !u.found[p].Absent() || u.differed.has(p)
+	return wasSeen && s.disk.Absent() && s.ancestor.Entry.Absent()
 }
 
 // reviewKept decides the waiting paths again, because the phase or the view has changed.
@@ -40,7 +81,7 @@ func (l *Loop) reviewKept() {
 	if l.view.Revision >= u.phase.Revision {
 		u.phase.Newest = nil
 		if !u.phase.Unread && !u.phase.Alone {
-			maps.DeleteFunc(u.found, func(p manifest.Path, e manifest.Entry) bool { return !l.view.Manifest.Entry(p).Same(e) })
+			u.compareFound(l.view.Manifest)
 		}
 	}
 	for p := range u.kept {
@@ -60,10 +101,11 @@ func (l *Loop) noteUnknown(w *work) {
 }
 
 // hadCommitted reports whether this run has seen the committed file on the disk before the log had it.
-// What the disk has now is then an edit of that file. Equal content with another mtime may be a later write.
+// What the disk has now is then an edit of that file. If the committed file has a later mtime, another node may have
+// written the same content after that edit.
 func (l *Loop) hadCommitted(w *work, s sides) bool {
 	was, c := l.unconfirmed.found[w.path], s.committed.Entry
-	return was.IsLeaf() && was.Same(c) && was.MTime == c.MTime && !s.disk.Same(c) && l.rulings[w.path] != Restore
+	return was.IsLeaf() && was.Same(c) && was.MTime >= c.MTime && !s.disk.Same(c) && l.rulings[w.path] != Restore
 }
 
 // endKeeping begins a new decision about a path. If a program has edited a waiting file in this run,

@@ -110,7 +110,8 @@ func closeIfRewritten(tx *sealed.Tx, u loop.Update) error {
 func noteOverwritten(tx *sealed.Tx, step *loop.Step, now int64) error {
 	disk := step.Expect.Entry
 	was, err := readRecord(tx.Bucket(bucketAncestor), string(step.Path), decodeAncestor)
-	if err != nil || disk.IsDir() || disk.Same(was.Entry) {
+	unedited := disk.Same(was.Entry) && !step.UndoesDeletion
+	if err != nil || disk.IsDir() || unedited {
 		return err
 	}
 	note, err := readRecord(tx.Bucket(bucketNotes), string(step.Path), decodeNote)
@@ -123,7 +124,8 @@ func noteOverwritten(tx *sealed.Tx, step *loop.Step, now int64) error {
 	} else if step.Repair {
 		c.Why = repair.SavedReadOnly
 	}
-	if was.Entry.IsLeaf() && (step.Aside != nil || disk.Absent() || disk.SameContent(was.Entry)) {
+	editedKnownFile := was.Entry.IsLeaf() && (step.Aside != nil || disk.Absent() || disk.SameContent(was.Entry))
+	if editedKnownFile || step.UndoesDeletion {
 		return putLostEdit(tx, c, lostedit.Conflict)
 	}
 	return putLostEdit(tx, c, lostedit.Duplicate)

@@ -55,6 +55,7 @@ type Node struct {
 	Ahead    map[string]*worktree.RecordsAhead
 	Ignores  map[string]*manifest.Ignore // compiled rules for the first opening, if the caller has them
 	Apart    *datadir.OverlapGuard
+	Found    *FoundFiles // may be nil
 	BootID   string
 	DryRun   bool // the trees only answer questions
 	Visit    bool // no standby copy is kept

@@ -103,7 +103,7 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		MakeRoot: cfg.Reinstalls.MakeRoot,
 		Loop:     loop.Config{Adopt: n.File.Adopt && !detached, WholeImport: true, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t)},
 		Mounts:   p.mounts, Storage: t.Storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: n.Fixed.Scan.Std(),
-		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(),
+		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(), Found: n.Found.in(at.Root),
 	}
 	if p.renewed {
 		settings.Loop.Adopt = p.agreed.Made
