@@ -89,7 +89,7 @@ func (m Machine) Visit(ask Asked) *Visit {
 		return v
 	}
 	t.Dirs, t.DirsPart = looked.Dirs, looked.DirsPart
-	if ask.Preset == "wso2" && !step("listing it", func() error { looked.Lacks = missingProductDirs(t.Real); return nil }) {
+	if ask.Preset == "wso2" && !step("listing it", func() error { looked.Lacks = missingProductDirs(ask.Path, t.Real); return nil }) {
 		return v
 	}
 	if ask.Ignore != nil && !step("listing it", func() error { looked.Unpacked = replicatedUnpackedDir(t.Real, ask.Ignore); return nil }) {

@@ -7,6 +7,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+	"github.com/gatesync/gatesync/internal/product"
 )
 
 // WSO2Worker returns the id of a process that runs with -DworkerNode, or 0 if it sees none.
@@ -29,8 +32,12 @@ func (m Machine) WSO2Worker() int {
 
 // missingProductDirs returns the directories that ship with API Manager and that root lacks, if
 // root is a repository/deployment/server. Some versions have no jaggeryapps, so it is named only
-// together with webapps.
-func missingProductDirs(root string) []string {
+// together with webapps. path is the tree's, and may lead through the directory of another product.
+func missingProductDirs(path, root string) []string {
+	if home := product.Of("wso2", path).Home; home != "" && carbon.ProductOf(home).NoWebapps {
+		return nil
+	}
+
 	missing := func(name string) bool {
 		_, err := os.Stat(filepath.Join(root, name))
 		return errors.Is(err, fs.ErrNotExist)

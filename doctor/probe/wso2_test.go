@@ -45,3 +45,21 @@ func TestMissingDirectoriesOfAPIManagerAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestMicroIntegratorNeedsNoWebApplications(t *testing.T) {
+	for product, want := range map[string]int{"Micro Integrator v4.6.0": 0, "API Manager v2.6.0": 2} {
+		home := t.TempDir()
+		root := home + "/repository/deployment/server"
+		err := errors.Join(os.MkdirAll(root+"/synapse-configs", 0o755), os.Mkdir(home+"/bin", 0o755),
+			os.WriteFile(home+"/bin/version.txt", []byte("WSO2 "+product), 0o644))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		v := Machine{}.Visit(Asked{Path: root, Preset: "wso2", Judge: judge(nil)})
+		v.Close()
+		if len(v.Tree.Lacks) != want {
+			t.Errorf("%s lacks %q", product, v.Tree.Lacks)
+		}
+	}
+}

@@ -45,8 +45,8 @@ func BetterHealth(t config.Tree) string {
 	return kind.Options{Program: "gatesync"}.SitesHook(t.Hooks.PIDFile)
 }
 
-// OwnCheck returns the check that a hook runs on a directory, or nil if the hook is not `gatesync probe`.
-func OwnCheck(hook []string, dir string) kind.FileCheck {
+// OwnCheck returns the check that a hook runs on a directory with some paths, or nil if the hook is not `gatesync probe`.
+func OwnCheck(hook []string, dirs ...string) kind.FileCheck {
 	if len(hook) != 4 || hook[1] != "probe" || hook[3] != config.CopyDir {
 		return nil
 	}
@@ -56,7 +56,7 @@ func OwnCheck(hook []string, dir string) kind.FileCheck {
 
 	for _, gateway := range all() {
 		if polling, ok := gateway.(kind.Polling); ok && polling.Probe() == hook[2] {
-			return polling.FileCheck(dir)
+			return polling.FileCheck(dirs...)
 		}
 	}
 	return nil

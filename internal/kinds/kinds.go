@@ -59,6 +59,14 @@ func Find(ctx context.Context, gateway kind.Gateway, m system.Machine, dir strin
 	return p, nil
 }
 
+// Advise names those settings of a tree and of its gateway that the operator should change.
+func Advise(ctx context.Context, m system.Machine, t config.Tree) []kind.Advice {
+	if gateway, ok := Named(t.Preset).(kind.Polling); ok {
+		return gateway.Advise(ctx, m, t)
+	}
+	return nil
+}
+
 // ProductTree returns the tree by which the product around t is recognized. That is t, unless it lies in the product of another one.
 func ProductTree(t config.Tree, all []config.Tree) config.Tree {
 	for _, main := range slices.Concat([]config.Tree{t}, all) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -56,13 +57,15 @@ func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o
 	if o.FindName {
 		cfg.Name = text.FreeName(cfg.Name, res.GetNames())
 	}
+	var inCluster []string
 	for _, t := range res.GetTrees() {
-		named := func(own config.Tree) bool { return own.Name == t.GetName() }
-		if i := slices.IndexFunc(o.Optional, named); i >= 0 && !slices.ContainsFunc(cfg.Trees, named) {
-			cfg.Trees = append(slices.Clip(cfg.Trees), o.Optional[i])
-		}
+		inCluster = append(inCluster, t.GetName())
 	}
+	cfg.Trees = kind.JoinerTrees(cfg.Trees, o.Optional, inCluster)
 	if !o.FindTrees {
+		if len(o.Optional) > 0 && o.CheckFound != nil {
+			return cfg, nil, o.CheckFound(cfg.Trees)
+		}
 		return cfg, nil, nil
 	}
 	found, err := missingTrees(cfg.Trees, res.GetTrees())

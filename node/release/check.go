@@ -47,7 +47,7 @@ func newJudge(cfg Config) *checker {
 	j.program = program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit(), start: j.starter.start}
 	j.local = localFiles{path: cfg.Path, original: j.starter.view.Original(), ignore: cfg.Ignore, linked: cfg.Linked}
 	j.mount, j.starter.cfg.Content = j.starter.mount, j.content
-	j.shown, j.own = newUnignored(cfg.Ignore), kinds.OwnCheck(words, cfg.Copy)
+	j.shown, j.own = newUnignored(cfg.Ignore), kinds.OwnCheck(words, cfg.Copy, cfg.Path)
 	return j
 }
 

@@ -64,15 +64,18 @@ func (f *gatewayFlags) machine(a *app) (setup.Machine, kind.Options) {
 	return m, o
 }
 
-// findGateways makes the plans, and returns their trees together with the typed ones.
-func (f *gatewayFlags) findGateways(cmd *cobra.Command, a *app, typed []config.Tree) (trees []config.Tree, err error) {
+// findGateways makes the plans, and returns their trees together with the typed ones. An existing node has some trees.
+func (f *gatewayFlags) findGateways(cmd *cobra.Command, a *app, typed, has []config.Tree) (trees []config.Tree, err error) {
 	m, o := f.machine(a)
 	for _, r := range f.requests {
 		p, err := m.Find(cmd.Context(), r, o)
 		if err != nil {
 			return nil, err
 		}
-		f.plans = append(f.plans, p.WithOptional(typed))
+		f.plans = append(f.plans, p.ForNode(typed, has))
+	}
+	if err := setup.RefuseUnfit(f.plans, slices.Concat(typed, has)); err != nil {
+		return nil, err
 	}
 	others, err := setup.Merge(f.plans, typed)
 	if err != nil {
@@ -95,7 +98,7 @@ func (a *app) dryRun(cmd *cobra.Command, f *nodeFlags) error {
 // printPlans prints the settings of the gateways. With --json it prints only the warnings.
 func (a *app) printPlans(plans []setup.Plan, role string) {
 	for _, p := range plans {
-		fmt.Fprintf(a.textOut(), "found %s in %s\n", strings.TrimSpace(p.Kind+" "+p.Version), p.Dir)
+		fmt.Fprintf(a.textOut(), "found %s in %s\n", strings.Join(strings.Fields(p.Kind+" "+p.Product+" "+p.Version), " "), p.Dir)
 		for _, t := range p.Trees {
 			fmt.Fprintf(a.textOut(), "  tree %s\n    %s\n", t.Name, strings.Join(t.Settings(), "\n    "))
 		}

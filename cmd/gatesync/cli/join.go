@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/node/offline"
 )
 
@@ -167,7 +168,12 @@ func (a *app) joinSettings(cmd *cobra.Command, f *joinFlags) (cfg config.Config,
 		Token: cmp.Or(config.Typed(f.token), a.env("TOKEN", "")), Adopt: f.adopt, Again: f.again, Follower: f.observer, Witness: f.witness,
 		FindTrees: !f.witness && !f.again && len(cfg.Trees) == 0, FindName: !f.named,
 		Equip: f.equip(cmd.Context(), a), Optional: f.optionalTrees(), Version: a.Version,
-		CheckFound: func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) },
+		CheckFound: func(trees []config.Tree) error {
+			if err := setup.RefuseUnfit(f.plans, trees); err != nil {
+				return err
+			}
+			return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees)
+		},
 	}, nil
 }
 

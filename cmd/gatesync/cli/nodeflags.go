@@ -117,7 +117,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	if len(r.Trees) == 0 && len(f.requests) == 0 && !f.treeless {
 		return cfg, treeMissing(cmd)
 	}
-	if cfg.Trees, err = f.findGateways(cmd, a, r.Trees); err != nil {
+	if cfg.Trees, err = f.findGateways(cmd, a, r.Trees, nil); err != nil {
 		return cfg, err
 	}
 	for _, p := range f.plans {

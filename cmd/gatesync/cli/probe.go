@@ -28,7 +28,7 @@ func (a *app) probeCmd() *cobra.Command {
 		Long: `Run one of the tests that --gateway writes into the hooks. It needs no daemon, and
 prints nothing if the test passes.
 
-  synapse DIR   XML in synapse-configs and userstores is well-formed, and CARs are whole
+  synapse DIR   the XML that WSO2 deploys is well-formed, and CARs are whole
   wars DIR      each WAR in DIR is an archive that was not cut off
   http URL      the URL answers with a status below 500; any certificate is accepted
   sites FILE    no site of this node's nginx or HAProxy with that pid file fails;

@@ -40,7 +40,7 @@ omitted one resets nothing. So you can always start the node with the same comma
 If both the list and the secret are new to its cluster, the node is taken for a clone
 and does not start. A token of another cluster is refused.
 
-With --gateway it sets up an installed WSO2 API Manager, nginx, HAProxy or Tomcat. It
+With --gateway it sets up an installed product of WSO2, nginx, HAProxy or Tomcat. It
 finds the trees, their preset and owner, and the hooks, prints them, and writes them
 to gatesync.yaml. A node without hooks gets them. A joiner without --gateway and --tree
 looks for the cluster's kind of gateway. --dry-run only prints; for a joiner it also

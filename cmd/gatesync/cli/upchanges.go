@@ -36,7 +36,7 @@ func (a *app) followFlags(cmd *cobra.Command, f *upFlags) error {
 	newGateway := last.HasNew(up.Request{Gateways: r.Gateways, Health: r.Health}.Flags()...)
 	err := cmp.Or(invalid, malformed)
 	if err == nil {
-		if _, err = f.findGateways(cmd, a, r.Trees); err == nil {
+		if _, err = f.findGateways(cmd, a, r.Trees, cfg.Trees); err == nil {
 			f.asked.Plans = f.plans
 		} else if newGateway || attended && !slices.ContainsFunc(cfg.Trees, kinds.HasHooks) {
 			return err

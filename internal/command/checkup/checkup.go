@@ -40,9 +40,10 @@ func Run(ctx context.Context, cfg config.Config) (Report, error) {
 		return Report{}, err
 	}
 	checks := doctor.Examine(facts)
+	answering := answeringTrees(cfg, facts.Trees)
 	trees := &checks[slices.IndexFunc(checks, func(c doctor.Check) bool { return c.Name == "trees" })]
-	trees.Findings = slices.Concat(trees.Findings, fullPathPatterns(cfg), linkedFolders(cfg, facts.Trees), missingSafeguards(cfg),
-		unlistedTests(cfg, hookservice.UnitFile), silentGateways(now))
+	trees.Findings = slices.Concat(trees.Findings, fullPathPatterns(cfg), linkedFolders(answering), missingSafeguards(cfg),
+		unlistedTests(cfg, hookservice.UnitFile), silentGateways(now), gatewayAdvice(ctx, answering, cfg.DataDir))
 	if now != nil {
 		checks = append(checks, doctor.StatusCheck(diagnosis.Diagnose(*now, time.Now()), checks, now.Data.Path))
 	} else if found := unsafeSwitches(datadir.WithClusterRules(cfg)); len(found) > 0 {

@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/kinds"
+	"github.com/gatesync/gatesync/internal/kinds/system"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 	"github.com/gatesync/gatesync/internal/policy/loss"
@@ -20,11 +22,31 @@ import (
 	"github.com/gatesync/gatesync/node/status"
 )
 
-// linkedFolders names the folders that look like a part of a tree and are not replicated, such certificates, and untested routes.
-func linkedFolders(cfg config.Config, visited []doctor.Tree) (found []doctor.Finding) {
-	trees := slices.DeleteFunc(slices.Clone(datadir.WithClusterRules(cfg).Trees), func(t config.Tree) bool {
+// answeringTrees returns the trees whose directories do not hang, with the cluster's rules.
+func answeringTrees(cfg config.Config, visited []doctor.Tree) []config.Tree {
+	return slices.DeleteFunc(slices.Clone(datadir.WithClusterRules(cfg).Trees), func(t config.Tree) bool {
 		return slices.ContainsFunc(visited, func(v doctor.Tree) bool { return v.Name == t.Name && v.Hung != "" })
 	})
+}
+
+// gatewayAdvice names those settings of the trees and their gateways that the operator should change.
+func gatewayAdvice(ctx context.Context, trees []config.Tree, dataDir string) (found []doctor.Finding) {
+	machine := system.Machine{Environ: os.Environ(), Proc: platform.From(ctx).Proc()}
+	for _, t := range trees {
+		for _, advice := range kinds.Advise(ctx, machine, t) {
+			f := treeNote(t.Name, advice.What, advice.Command, dataDir)
+			f.Remedy = cmp.Or(advice.Remedy, f.Remedy)
+			if advice.Harms {
+				f.Severity = doctor.Warning
+			}
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// linkedFolders names the folders that look like a part of a tree and are not replicated, such certificates, and untested routes.
+func linkedFolders(trees []config.Tree) (found []doctor.Finding) {
 	for _, t := range trees {
 		for _, what := range kinds.UnloadedCertificates(t, trees) {
 			remedy := "renew it on each machine, or keep it in a tree with `hooks.shared_with: " + t.Name + "`"

@@ -31,7 +31,11 @@ func (m Machine) locate(ctx context.Context, name, path string, dirs []string, o
 	for _, dir := range dirs {
 		r := Request{Kind: name, Dir: dir}
 		p, err := m.Find(ctx, r, o)
-		if p = p.WithOptional([]config.Tree{{Path: path}}); err == nil && indexOfPath(p.Trees, path) >= 0 {
+		has := []config.Tree{{Path: path}}
+		if err == nil {
+			err = RefuseUnfit([]Plan{p}, has)
+		}
+		if p = p.ForNode(nil, has); err == nil && indexOfPath(p.Trees, path) >= 0 {
 			return r, p, nil
 		}
 		first = cmp.Or(first, err, fmt.Errorf("the %s of this machine does not read %s", name, path))
@@ -54,7 +58,7 @@ func (m Machine) Equip(ctx context.Context, name string, t config.Tree, o kind.O
 	}
 	found := p.Trees[indexOfPath(p.Trees, t.Path)]
 	found.Name, found.Path = t.Name, t.Path
-	p.Trees = []config.Tree{found}
+	p.Trees, p.Optional = []config.Tree{found}, nil
 	return p, nil
 }
 

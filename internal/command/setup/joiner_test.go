@@ -48,7 +48,7 @@ func TestJoinFlags(t *testing.T) {
 
 func TestEquipUsesOnlyThisMachinesGateway(t *testing.T) {
 	const marks = "#!/bin/sh\ntouch $0.ran\nexit 1\n"
-	home := installation(t, carbon.ServerDir+"/x", "", "site/sbin/nginx", marks, "bin/nginx", marks)
+	home := unpack(t, apiManager2, "site/sbin/nginx", marks, "bin/nginx", marks)
 	m, o := Machine{Proc: home, Environ: []string{"PATH=" + home + "/bin"}}, kind.Options{DryRun: true}
 	p, err := m.Equip(t.Context(), "wso2", config.Tree{Name: "apis", Path: filepath.Join(home, carbon.ServerDir)}, o)
 	if err != nil || len(p.Trees) != 1 || p.Trees[0].Name != "apis" || p.Trees[0].Hooks.HealthEvery == 0 {
@@ -57,27 +57,5 @@ func TestEquipUsesOnlyThisMachinesGateway(t *testing.T) {
 	_, err = m.Equip(t.Context(), "nginx", config.Tree{Path: home + "/site"}, o)
 	if err == nil || system.Exists(home+"/site/sbin/nginx.ran") {
 		t.Errorf("a program in the tree was used: %v", err)
-	}
-}
-
-func TestIntegrators(t *testing.T) {
-	for want, files := range map[string][]string{
-		"8290 registry ":      {"bin/micro-integrator.sh", "", "conf/deployment.toml", "[server]"},
-		"8283 registry ":      {"bin/version.txt", "WSO2 Micro Integrator v4.2.0", "conf/deployment.toml", "[server]\noffset = 3"},
-		"8282 tenants worker": {"bin/integrator.sh", "java -DworkerNode=true", "conf/carbon.xml", "<Offset>2</Offset>"},
-	} {
-		home := installation(t, append(files, carbon.ServerDir+"/x", "")...)
-		p, err := Machine{Proc: home}.Find(t.Context(), Request{"wso2", home}, kind.Options{DryRun: true})
-		server, registry := config.Tree{Path: "/old/" + carbon.ServerDir}, config.Tree{Path: "/old/registry"}
-		if indexOfPath(p.WithOptional([]config.Tree{server}).Trees, home+"/registry") >= 0 {
-			t.Errorf("the registry is replicated without a request: %+v", p)
-		}
-		if moved := p.WithOptional([]config.Tree{server, registry}); len(moved.Trees) != 2 {
-			t.Errorf("the registry of an earlier installation is left out: %+v", moved)
-		}
-		p = p.WithOptional([]config.Tree{{Path: home + "/registry"}})
-		if err != nil || system.Submatch(`:(\d+)/`, p.Trees[0].Hooks.Health)+" "+p.Trees[1].Name+" "+p.Role != want {
-			t.Errorf("want %s: %+v, %v", want, p, err)
-		}
 	}
 }

@@ -81,14 +81,51 @@ func (m Machine) Find(ctx context.Context, r Request, o kind.Options) (Plan, err
 	return Plan{Plan: p}, nil
 }
 
-// WithOptional adds Micro Integrator's registry to the plan if it is among some trees. These may be in an earlier installation.
-func (p Plan) WithOptional(trees []config.Tree) Plan {
-	isRegistry := func(t config.Tree) bool {
-		home, ok := strings.CutSuffix(t.Path, "/"+carbon.RegistryDir)
-		return indexOfPath(p.Optional, t.Path) >= 0 || ok && indexOfPath(trees, filepath.Join(home, carbon.ServerDir)) >= 0
+// ForNode fits the plan to the trees that the operator has typed, and to those that an existing node has.
+// The plan takes its optional trees that are among them, so a node keeps the trees of an earlier set-up.
+func (p Plan) ForNode(typed, has []config.Tree) Plan {
+	all := slices.Concat(typed, has)
+	p.Trees = slices.Clone(p.Trees)
+	for _, t := range p.Optional {
+		if !p.isAmong(t, all) {
+			continue
+		}
+		if p.isAmong(t, has) {
+			t.Ignore = nil // it keeps its rules
+		}
+		at := slices.IndexFunc(p.Trees, func(inner config.Tree) bool { return config.Nested(inner.Path, t.Path) })
+		if at < 0 {
+			at = len(p.Trees)
+		}
+		p.Trees = slices.Insert(p.Trees, at, t)
 	}
-	if len(p.Optional) > 0 && slices.ContainsFunc(trees, isRegistry) {
-		p.Trees, p.Optional = slices.Concat(p.Trees, p.Optional), nil
-	}
+
+	// The user stores need no tree of their own if another one has them.
+	others := slices.Concat(all, p.Trees)
+	p.Trees = slices.DeleteFunc(p.Trees, func(t config.Tree) bool {
+		encloses := func(o config.Tree) bool { return strings.HasPrefix(t.Path, filepath.Clean(o.Path)+"/") }
+		return t.Name == carbon.UserStoresTree && slices.ContainsFunc(others, encloses)
+	})
 	return p
+}
+
+// isAmong reports whether some trees have a tree of the plan, here or in an earlier installation of the product.
+func (p Plan) isAmong(want config.Tree, trees []config.Tree) bool {
+	inside := strings.TrimPrefix(want.Path, filepath.Clean(p.Dir))
+	return indexOfPath(trees, want.Path) >= 0 || slices.ContainsFunc(trees, func(t config.Tree) bool {
+		home, ok := strings.CutSuffix(t.Path, inside)
+		return ok && indexOfPath(trees, filepath.Join(home, carbon.ServerDir)) >= 0
+	})
+}
+
+// RefuseUnfit returns an error if a node would have a tree that one of its gateways must not have.
+func RefuseUnfit(plans []Plan, trees []config.Tree) error {
+	for _, p := range plans {
+		for _, t := range p.Optional {
+			if why := p.Unfit[t.Name]; why != "" && p.isAmong(t, trees) {
+				return fmt.Errorf("--gateway %s: %s", p.Kind, why)
+			}
+		}
+	}
+	return nil
 }

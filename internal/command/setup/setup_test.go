@@ -129,11 +129,6 @@ func TestWSO2(t *testing.T) {
 		!strings.Contains(fmt.Sprint(p.Warnings), "key-manager") {
 		t.Errorf("%+v", p)
 	}
-	files["bin/version.txt"] = "WSO2 API Manager v4.2.0"
-	_, err = find(t, kindtest.Install(t, files), "wso2", kind.Options{DryRun: true})
-	if err == nil || !strings.Contains(err.Error(), "not from files") {
-		t.Errorf("version 4: %v", err)
-	}
 }
 
 func TestWhatIsNotThereIsRefused(t *testing.T) {

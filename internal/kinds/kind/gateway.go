@@ -3,6 +3,7 @@ package kind
 import (
 	"context"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/kinds/system"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
 	"github.com/gatesync/gatesync/manifest"
@@ -50,8 +51,18 @@ type Polling interface {
 	Gateway
 	// Probe returns the argument of `gatesync probe` that runs the FileCheck.
 	Probe() string
-	// FileCheck returns the check of the files in a directory.
-	FileCheck(dir string) FileCheck
+	// FileCheck returns the check of the files in a directory, which may be known by several paths.
+	FileCheck(dirs ...string) FileCheck
+	// Advise names those settings of the gateway or of its tree that the operator should change. It changes nothing.
+	Advise(ctx context.Context, m system.Machine, t config.Tree) []Advice
 	// Follow returns what finds out which files of a tree the gateway has loaded.
 	Follow(Followed) artifact.Follower
+}
+
+// Advice is about a setting that the operator should change.
+type Advice struct {
+	What    string
+	Remedy  string // in words, or else
+	Command string // a command of gatesync
+	Harms   bool   // otherwise the setting is only not the best
 }

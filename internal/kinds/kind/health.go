@@ -24,6 +24,9 @@ type Endpoint struct {
 	status int // of its answer; 0 if there was none
 }
 
+// Answers reports whether the gateway has answered at all.
+func (e Endpoint) Answers() bool { return e.status > 0 }
+
 func (e Endpoint) works() bool { return e.status > 0 && e.status < http.StatusInternalServerError }
 
 // Endpoints asks those URLs that belong to this machine, unless the options make that needless.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/system"
 )
 
@@ -36,6 +37,7 @@ func (o Options) SitesHook(pidFile string) string {
 // Plan has the settings for one gateway.
 type Plan struct {
 	Kind     string        `json:"kind"`
+	Product  string        `json:"product,omitempty"` // of a kind that has several, if it is known
 	Version  string        `json:"version,omitempty"` // empty if it is unknown
 	Dir      string        `json:"dir"`               // where it is installed
 	Trees    []config.Tree `json:"-"`
@@ -44,8 +46,32 @@ type Plan struct {
 	Notes    []string      `json:"notes,omitempty"`        // explain a choice
 	Warnings []string      `json:"warnings,omitempty"`     // name something that the operator should change
 
-	Certificates []string    `json:"-"` // the files that the configuration names
-	Unit         system.Unit `json:"-"` // the service that runs the gateway, if there is one
+	Unfit        map[string]string `json:"-"` // why the gateway must not have one of the Optional trees, by its name
+	Certificates []string          `json:"-"` // the files that the configuration names
+	Unit         system.Unit       `json:"-"` // the service that runs the gateway, if there is one
+}
+
+// JoinerTrees returns the trees of a node that joins a cluster with trees of some names. It takes the optional trees
+// that the cluster has, in place of its own ones inside them. The cluster's rules say what is ignored in these.
+func JoinerTrees(own, optional []config.Tree, inCluster []string) []config.Tree {
+	own = slices.Clone(own)
+	for _, o := range optional {
+		if !slices.Contains(inCluster, o.Name) {
+			continue
+		}
+
+		at := slices.IndexFunc(own, func(t config.Tree) bool { return t.Name == o.Name })
+		if at >= 0 {
+			own[at].Ignore = lists.Without(own[at].Ignore, o.Ignore)
+			continue
+		}
+		o.Ignore = nil
+		own = slices.DeleteFunc(own, func(t config.Tree) bool {
+			return strings.HasPrefix(t.Path, o.Path+"/") && !slices.Contains(inCluster, t.Name)
+		})
+		own = append(own, o)
+	}
+	return own
 }
 
 // Note explains a choice to the operator.

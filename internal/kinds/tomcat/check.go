@@ -15,7 +15,7 @@ import (
 func (Gateway) Probe() string { return "wars" }
 
 // FileCheck returns the check of the WARs that lie directly in the appBase.
-func (Gateway) FileCheck(string) kind.FileCheck { return fileCheck{} }
+func (Gateway) FileCheck(...string) kind.FileCheck { return fileCheck{} }
 
 // ProbeWARs returns an error for each WAR in a directory whose table of contents cannot be read.
 func ProbeWARs(dir string) error { return kind.CheckDir(fileCheck{}, dir, nil) }

@@ -9,6 +9,7 @@
 //   - A WAR is acceptable if its table of contents can be read. (guides.TestTomcat)
 //   - With autoDeploy it looks for changes every 10 seconds. gatesync cannot see what it has loaded, and waits
 //     15 seconds. Commands then say "not confirmed". (guides.TestTomcat)
+//   - With undeployOldVersions it deletes a WAR like shop##1.war when it has a later one and no session of its own.
 //   - Each Connector other than AJP answers HTTP. (guides.TestTomcat)
 //   - Each archive of the product brings bin/bootstrap.jar, by which package product recognizes a new installation.
 package tomcat

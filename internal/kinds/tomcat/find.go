@@ -76,16 +76,21 @@ func findBase(ctx context.Context, m system.Machine, dir string) (base, user str
 	return "", "", errors.New("no Tomcat was found: install it, or " + hint)
 }
 
+// propertiesOf returns the values of the variables that server.xml may use.
+func propertiesOf(base string) map[string]string {
+	properties := map[string]string{"catalina.base": base}
+	for line := range strings.Lines(system.ContentOf(filepath.Join(base, "conf", "catalina.properties"))) {
+		name, value, _ := strings.Cut(line, "=")
+		properties[strings.TrimSpace(name)] = strings.TrimSpace(value)
+	}
+	return properties
+}
+
 // Find plans for the Tomcat whose CATALINA_BASE is dir, or for the usual one.
 func (Gateway) Find(ctx context.Context, m system.Machine, dir string, o kind.Options) (kind.Plan, error) {
 	base, user, err := findBase(ctx, m, dir)
 	if err != nil {
 		return kind.Plan{}, err
-	}
-	properties := map[string]string{"catalina.base": base}
-	for line := range strings.Lines(system.ContentOf(filepath.Join(base, "conf", "catalina.properties"))) {
-		name, value, _ := strings.Cut(line, "=")
-		properties[strings.TrimSpace(name)] = strings.TrimSpace(value)
 	}
 	file := filepath.Join(base, "conf", "server.xml")
 	serverXML, err := os.ReadFile(file)
@@ -96,7 +101,7 @@ func (Gateway) Find(ctx context.Context, m system.Machine, dir string, o kind.Op
 		return kind.Plan{}, err
 	}
 	f := facts{base: base}
-	if f.conf, err = parse(serverXML, properties); err != nil {
+	if f.conf, err = parse(serverXML, propertiesOf(base)); err != nil {
 		return kind.Plan{}, fmt.Errorf("%s: %w", file, err)
 	}
 	f.appBase = system.Resolved(system.Absolute(base, f.conf.host.AppBase))
@@ -130,6 +135,9 @@ func plan(f facts, o kind.Options) kind.Plan {
 	}
 	if ignored, err := regexp.MatchString("^(?:"+f.conf.host.DeployIgnore+")$", string(manifest.MarkerDir)); err == nil && !ignored {
 		p.Warn(`Tomcat would deploy the directory .gatesync as an application: set deployIgnore="\.gatesync" on the Host in %s`, file)
+	}
+	for _, advice := range adviceAbout(f.conf.host, file) {
+		p.Warn("%s: %s", advice.What, advice.Remedy)
 	}
 	if f.conf.others > 0 {
 		p.Note("only the appBase of the Host %s is replicated; add those of other hosts with --tree", f.conf.host.Name)

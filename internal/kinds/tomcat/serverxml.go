@@ -21,6 +21,7 @@ type virtualHost struct {
 	AppBase      string `xml:"appBase,attr"`
 	AutoDeploy   string `xml:"autoDeploy,attr"`
 	DeployIgnore string `xml:"deployIgnore,attr"`
+	UndeployOld  string `xml:"undeployOldVersions,attr"`
 }
 
 // serverConf is what the plan needs of server.xml.
@@ -64,6 +65,7 @@ func parse(serverXML []byte, properties map[string]string) (conf serverConf, err
 	hosts := service.Engine.Hosts
 	conf.host = hosts[max(0, slices.IndexFunc(hosts, func(h virtualHost) bool { return h.Name == service.Engine.DefaultHost }))]
 	conf.host.AppBase, conf.others = expand(cmp.Or(conf.host.AppBase, "webapps")), len(hosts)-1
+	conf.host.UndeployOld = expand(conf.host.UndeployOld)
 	if strings.Contains(conf.host.AppBase, "${") {
 		return conf, fmt.Errorf("the appBase %s has a variable that catalina.properties lacks: name the directory with --tree",
 			conf.host.AppBase)

@@ -3,6 +3,7 @@ package wso2
 import (
 	"archive/zip"
 	"bytes"
+	"encoding/xml"
 	"fmt"
 	"io"
 	"io/fs"
@@ -11,6 +12,9 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/net/html/charset"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/xmlcheck"
 	"github.com/gatesync/gatesync/manifest"
@@ -20,14 +24,14 @@ import (
 // Probe returns "synapse".
 func (Gateway) Probe() string { return "synapse" }
 
-// FileCheck returns the check of Synapse's files, user stores and CARs.
-func (Gateway) FileCheck(dir string) kind.FileCheck {
+// FileCheck returns the check of the XML files that WSO2's products deploy, and of CARs.
+func (Gateway) FileCheck(dirs ...string) kind.FileCheck {
 	ignore, _ := manifest.NewIgnore("wso2", manifest.Additions("wso2", nil)) // a preset is valid
-	return fileCheck{base: filepath.Base(dir), ignore: ignore}
+	return fileCheck{names: lists.Map(dirs, filepath.Base), ignore: ignore}
 }
 
-// ProbeSynapseIn returns an error for each XML file below a directory synapse-configs or userstores that is not
-// well-formed, and for each damaged CAR. The directories may be at any depth, as those of tenants are.
+// ProbeSynapseIn returns an error for each deployed XML file that is not well-formed, and for each damaged CAR.
+// The folders of deployedFiles may be at any depth, as those of tenants are.
 // environ may have ProposedVariable. dir may be a part of the tree.
 func ProbeSynapseIn(environ []string, dir string) error {
 	var committed func(manifest.Path) bool
@@ -39,8 +43,23 @@ func ProbeSynapseIn(environ []string, dir string) error {
 	return kind.CheckDir(Gateway{}.FileCheck(dir), dir, committed)
 }
 
+// deployedFiles has the files that a product reads from a folder or from below it.
+var deployedFiles = []struct {
+	folder, ext string
+	format      kind.Format
+}{
+	{"carbonapps", ".car", carbonApp{}},
+	{"synapse-configs", ".xml", XML{}},
+	{"userstores", ".xml", XML{}},
+	{"dataservices", ".dbs", proposedXML{}},
+	{"eventpublishers", ".xml", proposedXML{}},
+	{"eventreceivers", ".xml", proposedXML{}},
+	{"eventsimulatorfiles", ".xml", proposedXML{}},
+	{"event-sinks", ".xml", proposedXML{}},
+}
+
 type fileCheck struct {
-	base   string           // the name of the tree's directory
+	names  []string         // of the tree's directory
 	ignore *manifest.Ignore // what WSO2 does not deploy
 }
 
@@ -52,12 +71,11 @@ func (c fileCheck) FormatOf(p manifest.Path) kind.Format {
 	}
 
 	ext := path.Ext(string(p))
-	above := append(strings.Split(string(p), "/"), c.base)
-	switch {
-	case ext == ".car" && slices.Contains(above, "carbonapps"):
-		return carbonApp{}
-	case ext == ".xml" && (slices.Contains(above, "synapse-configs") || slices.Contains(above, "userstores")):
-		return XML{}
+	above := append(strings.Split(string(p), "/"), c.names...)
+	for _, deployed := range deployedFiles {
+		if ext == deployed.ext && slices.Contains(above, deployed.folder) {
+			return deployed.format
+		}
 	}
 	return nil
 }
@@ -71,6 +89,17 @@ func (XML) Judge(p manifest.Path, content io.ReaderAt, size int64, committed boo
 		return fmt.Errorf("%s: %w", p, err)
 	}
 	return nil
+}
+
+// proposedXML is the format of the XML that earlier versions did not check. The other gateways have a committed file
+// already, so that passes.
+type proposedXML struct{}
+
+func (proposedXML) Judge(p manifest.Path, content io.ReaderAt, size int64, committed bool) error {
+	if committed {
+		return nil
+	}
+	return XML{}.Judge(p, content, size, false)
 }
 
 // judgeXML passes a committed document that the check of earlier versions passes, because the other gateways have it already.
@@ -95,24 +124,65 @@ func (carbonApp) Judge(p manifest.Path, content io.ReaderAt, size int64, committ
 // maxDescriptor bounds what judgeCAR unpacks of one file.
 const maxDescriptor = 4 << 20
 
-// judgeCAR reads the table of contents of a Carbon application, and the descriptors of its artifacts.
+// judgeCAR reads the table of contents of a Carbon application, the descriptors of its artifacts, and the XML that these name.
 func judgeCAR(content io.ReaderAt, size int64, committed bool) error {
 	car, err := zip.NewReader(content, size)
 	if err != nil {
 		return fmt.Errorf("not a whole CAR: %w", err)
 	}
+	entries := map[string]*zip.File{}
 	for _, f := range car.File {
-		descriptor := f.Name == "artifacts.xml" || path.Base(f.Name) == "artifact.xml"
-		if !descriptor || !fs.ValidPath(f.Name) || f.UncompressedSize64 > maxDescriptor {
+		entries[f.Name] = f
+	}
+
+	for _, f := range car.File {
+		if f.Name != "artifacts.xml" && path.Base(f.Name) != "artifact.xml" {
 			continue
 		}
-		doc, err := fs.ReadFile(car, f.Name)
-		if err == nil {
-			err = judgeXML(bytes.NewReader(doc), int64(len(doc)), committed)
-		}
+		descriptor, err := judgeEntry(car, f, committed)
 		if err != nil {
-			return fmt.Errorf("%s: %w", f.Name, err)
+			return err
+		}
+		if committed { // earlier versions checked only the descriptor
+			continue
+		}
+		for _, name := range deployedXML(descriptor) {
+			if _, err := judgeEntry(car, entries[path.Join(path.Dir(f.Name), name)], false); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// judgeEntry returns an XML file of a CAR if it is well-formed. It returns nothing for one that is missing or too large.
+func judgeEntry(car *zip.Reader, f *zip.File, committed bool) ([]byte, error) {
+	if f == nil || !fs.ValidPath(f.Name) || f.UncompressedSize64 > maxDescriptor {
+		return nil, nil
+	}
+
+	doc, err := fs.ReadFile(car, f.Name)
+	if err == nil {
+		err = judgeXML(bytes.NewReader(doc), int64(len(doc)), committed)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f.Name, err)
+	}
+	return doc, nil
+}
+
+// deployedXML returns the XML files that an artifact's descriptor names. The resources of a registry, which may be
+// fragments, are not among them, because the descriptor names only their list.
+func deployedXML(descriptor []byte) []string {
+	var artifact struct {
+		Files []string `xml:"file"`
+	}
+	decoder := xml.NewDecoder(bytes.NewReader(descriptor))
+	decoder.CharsetReader = charset.NewReaderLabel
+	_ = decoder.Decode(&artifact) // then it names no file, and the gateway judges
+
+	return lists.Collect(artifact.Files, func(name string) (string, bool) {
+		name = strings.TrimSpace(name)
+		return name, path.Ext(name) == ".xml" || path.Ext(name) == ".dbs"
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/kindtest"
 )
 
@@ -42,6 +43,9 @@ func TestProbeSynapseCoversCARsUserStoresAndTenants(t *testing.T) {
 		{"carbonapps/a.car", car("<a/>"), true}, {"carbonapps/a.car", car("<a/>")[:60], false}, {"carbonapps/a.car", car("<a>"), false},
 		{"userstores/a.xml", "<a/>", true}, {"userstores/a.xml", "<a>", false},
 		{"synapse-configs/default/api/a.xml", "<a>", false}, {"webapps/userstores/a.xml", "<a>", true},
+		{"dataservices/a.dbs", "<data/>", true}, {"dataservices/old/a.dbs", "<data>", false}, {"dataservices/a.csv", "<", true},
+		{"eventpublishers/a.xml", "<a>", false}, {"eventreceivers/a.xml", "<a>", false}, {"event-sinks/a.xml", "<a>", false},
+		{"eventsimulatorfiles/a.xml", "<a>", false}, {"eventstreams/a.json", "{}", true},
 	} {
 		for _, tenant := range []string{"", "12/"} {
 			dir := t.TempDir()
@@ -52,5 +56,51 @@ func TestProbeSynapseCoversCARsUserStoresAndTenants(t *testing.T) {
 				t.Errorf("%s%s with %q: %v", tenant, c.name, c.content, err)
 			}
 		}
+	}
+}
+
+func TestOnlyProposedFilesGetTheWiderCheck(t *testing.T) {
+	car := func(file, content string) string {
+		var b strings.Builder
+		w := zip.NewWriter(&b)
+		files := fstest.MapFS{
+			"a_1/artifact.xml":           {Data: []byte("<artifact><file> " + file + " </file></artifact>")},
+			"a_1/" + file:                {Data: []byte(content)},
+			"a_1/resources/fragment.xml": {Data: []byte("<a/><b/>")},
+		}
+		if err := errors.Join(w.AddFS(files), w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		return b.String()
+	}
+	for _, c := range []struct {
+		name, content string
+		valid         bool
+	}{
+		{"carbonapps/a.car", car("api.xml", "<api/>"), true},
+		{"carbonapps/a.car", car("api.xml", "<api>"), false},
+		{"carbonapps/a.car", car("orders.dbs", "<data>"), false},
+		{"carbonapps/a.car", car("mediator.jar", "PK"), true},
+		{"dataservices/a.dbs", "<data>", false},
+	} {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, fstest.MapFS{c.name: {Data: []byte(c.content)}}); err != nil {
+			t.Fatal(err)
+		}
+		if err := ProbeSynapseIn([]string{kind.ProposedVariable + "=/" + c.name + "\n"}, dir); (err == nil) != c.valid {
+			t.Errorf("%s as a proposal: %v", c.name, err)
+		}
+		if err := ProbeSynapseIn([]string{kind.ProposedVariable + "="}, dir); err != nil {
+			t.Errorf("%s is committed: %v", c.name, err)
+		}
+	}
+}
+
+func TestUserStoresAreCheckedUnderAnyNameOfTheirTree(t *testing.T) {
+	if (Gateway{}).FileCheck("/data/check/stores", "/opt/is/userstores").FormatOf("a.xml") == nil {
+		t.Error("a user store is not checked")
+	}
+	if (Gateway{}).FileCheck("/data/check/server", "/opt/is/server").FormatOf("a.xml") != nil {
+		t.Error("a file that is not deployed is checked")
 	}
 }

@@ -1,4 +1,4 @@
-// Package wso2 has what gatesync assumes about WSO2 API Manager and the integrators.
+// Package wso2 has what gatesync assumes about WSO2's products.
 // Only the follower of a tree has state, and is safe for concurrent use.
 //
 // The tests in brackets are below integration. Those of gateways run Apache Synapse and its XML parser, on which the
@@ -6,15 +6,17 @@
 //
 // # Installation (find.go, package carbon)
 //
-//   - A running product has the property carbon.home. Its trees are repository/deployment/server and
-//     repository/tenants, and bin/version.txt has its version. (guides.TestWSO2Guide)
+//   - A running product has the property carbon.home, and bin/version.txt has its name and version. (guides.TestWSO2Guide)
+//   - The table in package carbon has the trees, the ports and the advice of each product. Only the rows of
+//     API Manager 2 have run. The others come from WSO2's source code and manuals.
 //   - API Manager deploys APIs from files up to 3.2. Only the gateway's profile may share them.
-//   - /services/Version answers at the port 8280 plus the offset. deployment.toml overrides the XML settings.
+//   - deployment.toml overrides the XML settings, which the product renders from it.
 //
 // # Files (check.go)
 //
 //   - It reads the XML files below synapse-configs and userstores with Woodstox. (gateways.TestXMLCheckAgreesWithWoodstox)
-//   - A CAR in carbonapps is a zip archive with XML descriptors.
+//     Data services and the files for events are taken to be read likewise.
+//   - A CAR in carbonapps is a zip archive with XML descriptors, each of which names the file of its artifact.
 //
 // # What it has loaded (follower.go, settings.go, package deployer)
 //

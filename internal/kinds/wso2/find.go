@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/system"
@@ -21,7 +22,7 @@ import (
 	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
 )
 
-// Gateway is API Manager or an integrator as a kind.Polling.
+// Gateway is a product of WSO2 as a kind.Polling.
 type Gateway struct{}
 
 var _ kind.Polling = Gateway{}
@@ -31,7 +32,7 @@ func (Gateway) Name() string { return "wso2" }
 
 // InstallDirs returns the product's directory above a tree, or else the usual place.
 func (Gateway) InstallDirs(tree string) []string {
-	for _, dir := range []string{carbon.ServerDir, carbon.TenantsDir, carbon.RegistryDir} {
+	for _, dir := range []string{carbon.ServerDir, carbon.UserStoresDir, carbon.TenantsDir, carbon.RegistryDir} {
 		if home, ok := strings.CutSuffix(tree, "/"+dir); ok {
 			return []string{home}
 		}
@@ -44,26 +45,46 @@ const (
 	deployDelay = 20 * time.Second
 	// checkTimeout leaves time to read some ten thousand artifacts.
 	checkTimeout = time.Minute
-	// microIntegratorOffset is the port offset of a Micro Integrator whose settings name none.
-	microIntegratorOffset = "10"
 )
 
 // facts describe an installed WSO2 product. The text of a missing file is empty.
 type facts struct {
-	home                                string
-	version                             carbon.Version
-	startScript                         string
-	deploymentTOML, carbonXML, axis2XML string
-	args                                []string // of its running processes
-	owner                               string
-	micro                               bool // it is Micro Integrator
-	hasSynapse                          bool
-	endpoints                           []kind.Endpoint
+	home        string
+	product     carbon.Product
+	version     string
+	settings    carbon.Settings
+	startScript string
+	args        []string // of its running processes
+	owner       string
+	hasSynapse  bool
+	linkedStore string // the folder outside the product's trees to which userstores is a link
+	endpoints   []kind.Endpoint
 }
 
 // Find plans for the product in home, or for the one that runs.
 func (Gateway) Find(ctx context.Context, m system.Machine, home string, o kind.Options) (kind.Plan, error) {
-	const hint = "name the directory of API Manager, like --gateway wso2=/opt/apim"
+	f, err := readFacts(m, home)
+	if err != nil {
+		return kind.Plan{}, err
+	}
+	f.endpoints = f.askForHealth(ctx, o)
+
+	p := plan(f, o)
+	for _, t := range p.Trees {
+		if system.Exists(t.Path) && t.Hooks.Check != "" {
+			p.WarnOfCheck(fsuser.Try(t.Path, func() error { return ProbeSynapseIn(nil, t.Path) }))
+		}
+		if _, onNFS := fsuser.TreeOnNFS(t.Path, t.Preset, t.Ignore); onNFS {
+			p.Note("tree %s is on NFS, so the gateway loses its files with the file server; to switch to a local copy then, "+
+				"give the tree a `standby` directory (docs/shared-mounts.md)", t.Name)
+		}
+	}
+	return p, nil
+}
+
+// readFacts returns all facts but the endpoints.
+func readFacts(m system.Machine, home string) (facts, error) {
+	const hint = "name the product's directory, like --gateway wso2=/opt/apim"
 	running := map[string][]string{}
 	for _, args := range m.Processes() {
 		if dir := property(args, "carbon.home"); filepath.IsAbs(dir) {
@@ -75,38 +96,45 @@ func (Gateway) Find(ctx context.Context, m system.Machine, home string, o kind.O
 		home = slices.Collect(maps.Keys(running))[0]
 	}
 	if !filepath.IsAbs(home) {
-		return kind.Plan{}, errors.New(hint)
+		return facts{}, errors.New(hint)
+	}
+
+	f := facts{home: home, product: carbon.ProductOf(home), args: running[system.Resolved(home)]}
+	if f.product.Refusal != "" {
+		return facts{}, errors.New(f.withHome(f.product.Refusal))
 	}
 	server := filepath.Join(home, carbon.ServerDir)
 	if !system.Exists(server) {
-		return kind.Plan{}, fmt.Errorf("%s has no %s: %s", home, carbon.ServerDir, hint)
+		return facts{}, fmt.Errorf("%s has no %s: %s", home, carbon.ServerDir, hint)
 	}
-	read := func(name string) string { return system.ContentOf(filepath.Join(home, name)) }
-	withoutComments := func(name string) string { return regexp.MustCompile(`(?s)<!--.*?-->`).ReplaceAllString(read(name), "") }
-	conf := carbon.ConfDir(home) + "/"
-	version := carbon.VersionOf(home)
-	f := facts{
-		home: home, version: version,
-		startScript: cmp.Or(read("bin/integrator.sh"), read("bin/micro-integrator.sh"), read("bin/wso2server.sh")),
-		micro: strings.Contains(version.Text, "Micro Integrator") || system.Exists(filepath.Join(home, "bin/micro-integrator.sh")) &&
-			!system.Exists(filepath.Join(home, "bin/integrator.sh")),
-		deploymentTOML: read(conf + "deployment.toml"), carbonXML: withoutComments(conf + "carbon.xml"),
-		axis2XML: withoutComments(conf + "axis2/axis2.xml"), args: running[system.Resolved(home)],
-		owner: system.OwnerOf(server), hasSynapse: system.Exists(filepath.Join(server, "synapse-configs")),
-	}
-	f.endpoints = kind.Endpoints(ctx, f.urls(), o)
-	p, err := plan(f, o)
-	for _, t := range p.Trees {
-		if system.Exists(t.Path) && t.Hooks.Check != "" {
-			p.WarnOfCheck(fsuser.Try(t.Path, func() error { return ProbeSynapseIn(nil, t.Path) }))
-		}
-		if _, onNFS := fsuser.TreeOnNFS(t.Path, t.Preset, t.Ignore); onNFS {
-			p.Note("tree %s is on NFS, so the gateway loses its files with the file server; to switch to a local copy then, "+
-				"give the tree a `standby` directory (docs/shared-mounts.md)", t.Name)
-		}
-	}
-	return p, err
+
+	f.version = carbon.VersionOf(home).Number
+	f.settings = f.product.SettingsIn(home)
+	f.startScript = system.ContentOf(filepath.Join(home, "bin", f.product.Script))
+	f.owner = system.OwnerOf(server)
+	f.hasSynapse = system.Exists(filepath.Join(server, "synapse-configs"))
+	f.linkedStore = linkedStore(home)
+	return f, nil
 }
+
+// linkedStore returns the folder to which userstores leads, or "" if that lies in one of the usual trees or is missing.
+func linkedStore(home string) string {
+	link := filepath.Join(home, carbon.UserStoresDir)
+	if !system.Exists(link) {
+		return ""
+	}
+
+	target := system.Resolved(link)
+	for _, dir := range []string{carbon.ServerDir, carbon.TenantsDir} {
+		if config.Nested(target, system.Resolved(filepath.Join(home, dir))) {
+			return ""
+		}
+	}
+	return target
+}
+
+// withHome fills the product's directory into a text of its row.
+func (f facts) withHome(text string) string { return strings.ReplaceAll(text, "{home}", f.home) }
 
 // property returns the value of a Java system property, "true" for one without a value, or "".
 func property(args []string, name string) (value string) {
@@ -126,75 +154,88 @@ func (f facts) property(name string) string {
 	return property(strings.Fields(regexp.MustCompile(`(?m)^\s*#.*`).ReplaceAllString(f.startScript, "")), name)
 }
 
-// tomlTable returns the lines of a table, and reports whether the file has it.
-func tomlTable(toml, name string) (lines string, found bool) {
-	parts := regexp.MustCompile(`(?m)^\s*\[`+regexp.QuoteMeta(name)+`\]`).Split(toml, 2)
-	if len(parts) < 2 {
-		return "", false
+// askForHealth returns the endpoints of the first of the product's ports that answers, or else those of the best one.
+func (f facts) askForHealth(ctx context.Context, o kind.Options) (best []kind.Endpoint) {
+	offset := f.settings.Offset(f.property("portOffset"))
+	for _, port := range f.product.Health {
+		number := f.settings.Number(port)
+		if number == 0 {
+			continue
+		}
+
+		url := func(path string) string { return webprobe.LocalURL(port.TLS, "", strconv.Itoa(number+offset), path) }
+		found := kind.Endpoints(ctx, lists.Map(port.Paths, url), o)
+		if slices.ContainsFunc(found, kind.Endpoint.Answers) {
+			return found
+		}
+		if best == nil {
+			best = found
+		}
 	}
-	return regexp.MustCompile(`(?m)^\s*\[`).Split(parts[1], 2)[0], true
+	return best
 }
 
-// urls returns URLs of the gateway's HTTP port. deployment.toml comes before the XML files, which are rendered from it.
-func (f facts) urls() []string {
-	number := func(table, key string) string {
-		lines, _ := tomlTable(f.deploymentTOML, table)
-		return system.Submatch(`(?m)^\s*`+key+`\s*=\s*["']?(\d+)`, lines)
-	}
-	receiver := system.Submatch(`(?s)<transportReceiver\s+name="http"(.*?)</transportReceiver>`, f.axis2XML)
-	port, _ := strconv.Atoi(cmp.Or(number("transport.passthru_http.listener.parameters", "port"),
-		number("transport.http", `listener\.port`),
-		system.Submatch(`name="port"[^>]*>\s*(\d+)`, receiver), "8280"))
-	rendered := system.Submatch(`<Offset>\s*(\d+)`, f.carbonXML)
-	if f.micro {
-		rendered = cmp.Or(rendered, microIntegratorOffset)
-	}
-	offset, _ := strconv.Atoi(cmp.Or(f.property("portOffset"), number("server", "offset"), rendered))
-	return []string{webprobe.LocalURL(false, "", strconv.Itoa(port+offset), "/services/Version"),
-		webprobe.LocalURL(false, "", strconv.Itoa(port+offset), "/")}
-}
-
-func plan(f facts, o kind.Options) (kind.Plan, error) {
-	p := kind.Plan{Kind: "wso2", Dir: f.home, Version: f.version.Number}
-	otherProduct := f.micro || regexp.MustCompile(`Integrator|Service Bus|Identity Server`).MatchString(f.version.Text)
-	major, _ := strconv.Atoi(system.Submatch(`^(\d+)`, p.Version))
-	_, fromDatabase := tomlTable(f.deploymentTOML, "apim.sync_runtime_artifacts.gateway")
-	switch {
-	case major >= 4 && !otherProduct:
-		return kind.Plan{}, fmt.Errorf("API Manager %s gets its APIs from the control plane and not from files, "+
-			"so gatesync cannot replicate them; to share tenants and user stores, use --tree tenants=%s,preset=wso2 and a --tree for userstores",
-			p.Version, filepath.Join(f.home, carbon.TenantsDir))
-	case fromDatabase:
-		p.Warn("deployment.toml has [apim.sync_runtime_artifacts.gateway], " +
-			"so APIs come from the database and gatesync does not replicate them")
-	case p.Version == "":
-		p.Note("the version is unknown; API Manager deploys APIs from files up to 3.2")
-	}
-	if profile := f.property("profile"); profile != "" && !slices.Contains([]string{"default", "true"}, profile) &&
-		!otherProduct && !strings.Contains(profile, "gateway") && !strings.Contains(profile, "$") {
-		p.Warn("this node has the profile %s, and only gateways may share synapse-configs: "+
-			"its profile script deletes files there, and the gateways would lose them too", profile)
-	} else if !f.hasSynapse {
-		p.Warn("%s has no synapse-configs: only gateways may share that directory, not key managers or traffic managers", carbon.ServerDir)
+func plan(f facts, o kind.Options) kind.Plan {
+	p := kind.Plan{Kind: "wso2", Product: f.product.Name, Dir: f.home, Version: f.version, Unfit: map[string]string{}}
+	if f.product.APIsInFiles {
+		warnOfForeignAPIs(&p, f)
 	}
 	if worker := f.property("workerNode"); worker != "" && !strings.EqualFold(worker, "false") {
 		p.Role = config.WSO2Worker
 	}
+
 	hooks := config.Hooks{
 		Check: kind.Command(o.Program, "probe", "synapse", config.CopyDir), Timeout: config.Duration(checkTimeout),
 		Health: p.HealthHook(f.endpoints, o), HealthAfter: config.Duration(deployDelay),
 	}
-	p.Trees = []config.Tree{
-		{Name: "server", Path: filepath.Join(f.home, carbon.ServerDir), Preset: "wso2", Owner: o.Owner(f.owner), Hooks: hooks},
-		{Name: "tenants", Path: filepath.Join(f.home, carbon.TenantsDir), Preset: "wso2", Owner: o.Owner(f.owner), Hooks: hooks},
+	tree := func(row carbon.Tree) config.Tree {
+		t := config.Tree{Name: row.Name, Path: filepath.Join(f.home, row.Dir), Preset: "wso2", Owner: o.Owner(f.owner), Hooks: hooks}
+		t.Ignore = row.Ignore()
+		if row.Unchecked {
+			t.Hooks.Check = ""
+		}
+		if row.Unfit != "" {
+			p.Unfit[row.Name] = row.Unfit + ": " + unfitRemedy
+		}
+		return t
 	}
-	if f.micro { // it has no tenants, and a registry has files of any kind
-		registry := p.Trees[1]
-		registry.Name, registry.Path, registry.Hooks.Check = "registry", filepath.Join(f.home, carbon.RegistryDir), ""
-		p.Trees, p.Optional = p.Trees[:1], []config.Tree{registry}
-		p.Note("the registry is replicated only if the cluster has that tree, or with --tree registry=%s, "+
-			"because each node's deployer writes and removes its own resources there", registry.Path)
+	p.Trees = lists.Map(f.product.Trees, tree)
+	p.Optional = lists.Map(f.product.Optional, tree)
+
+	// A tree does not follow the links in it, and the path of one must not lie in another.
+	hasOwnTree := slices.ContainsFunc(p.Trees, func(t config.Tree) bool { return t.Name == carbon.UserStoresTree })
+	if f.linkedStore != "" && !hasOwnTree {
+		stores := tree(carbon.Tree{Name: carbon.UserStoresTree})
+		stores.Path = f.linkedStore
+		p.Trees = append(p.Trees, stores)
+		p.Note("userstores is a link, so its folder is a tree of its own; the link is replicated too, so keep that path on all nodes")
+	}
+
+	for _, advice := range f.product.Advice {
+		p.Note("%s", f.withHome(advice))
 	}
 	p.Note("there is no apply hook, because WSO2 deploys changed files itself")
-	return p, nil
+	return p
+}
+
+// warnOfForeignAPIs warns if an API Manager does not keep its APIs in files, or is no gateway.
+func warnOfForeignAPIs(p *kind.Plan, f facts) {
+	switch {
+	case f.settings.APIsComeFromDatabase():
+		p.Warn("deployment.toml has [apim.sync_runtime_artifacts.gateway], " +
+			"so APIs come from the database and gatesync does not replicate them")
+	case f.version == "":
+		p.Note("the version is unknown; API Manager deploys APIs from files up to 3.2")
+	}
+
+	profile := f.property("profile")
+	mayBeGateway := slices.Contains([]string{"", "default", "true"}, profile) ||
+		strings.Contains(profile, "gateway") || strings.Contains(profile, "$")
+	switch {
+	case !mayBeGateway:
+		p.Warn("this node has the profile %s, and only gateways may share synapse-configs: "+
+			"its profile script deletes files there, and the gateways would lose them too", profile)
+	case !f.hasSynapse:
+		p.Warn("%s has no synapse-configs: only gateways may share that directory, not key managers or traffic managers", carbon.ServerDir)
+	}
 }

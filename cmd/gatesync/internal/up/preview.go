@@ -20,6 +20,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/kinds"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/system"
 	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
@@ -100,11 +101,6 @@ func previewVia(ctx context.Context, o Options, via string) (all []Preview, err 
 	}
 	cfg, gateways := o.Config, map[string]string{}
 	for _, t := range res.GetTrees() {
-		named := func(own config.Tree) bool { return own.Name == t.GetName() }
-		if i := slices.IndexFunc(o.Join.Optional, named); i >= 0 && !slices.ContainsFunc(cfg.Trees, named) {
-			cfg.Trees = append(cfg.Trees, o.Join.Optional[i])
-		}
-
 		gateways[t.GetName()] = t.GetGateway()
 		if o.Join.FindTrees {
 			if t.GetPath() == "" {
@@ -113,8 +109,14 @@ func previewVia(ctx context.Context, o Options, via string) (all []Preview, err 
 			cfg.Trees = append(cfg.Trees, config.Tree{Name: t.GetName(), Path: t.GetPath()})
 		}
 	}
+	cfg.Trees = kind.JoinerTrees(cfg.Trees, o.Join.Optional, slices.Collect(maps.Keys(gateways)))
 	if err := cfg.Validate(); err != nil {
 		return nil, err
+	}
+	if len(o.Join.Optional) > 0 {
+		if err := o.Join.CheckFound(cfg.Trees); err != nil {
+			return nil, err
+		}
 	}
 	if o.Join.FindTrees {
 		o.Join.Equip(&cfg, gateways)

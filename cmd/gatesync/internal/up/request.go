@@ -158,7 +158,6 @@ func (r Request) gatewayChanges(trees []config.Tree, last Flags) (all []Change) 
 	}
 	for i, p := range r.Plans {
 		isNew := last.HasNew(gatewayFlag(r.Gateways[i]))
-		p = p.WithOptional(trees)
 		paths := p.Repoint(trees)
 		moved := len(paths) > 0
 		if !moved {
@@ -191,11 +190,21 @@ func (r Request) TreeChanges(cfg config.Config) (all []Change) {
 		changes := treeChanges(have, want)
 		if !ok {
 			changes = changes[:1]
-			changes[0].Tree = &want
+			changes[0].Tree = new(r.asPlanned(want))
 		}
 		all = append(all, changes...)
 	}
 	return all
+}
+
+// asPlanned returns a typed tree with the rules and hooks that a plan has for its directory.
+func (r Request) asPlanned(typed config.Tree) config.Tree {
+	for _, p := range r.Plans {
+		if planned, ok := setup.TreeAt(p.Trees, typed.Path); ok {
+			return planned
+		}
+	}
+	return typed
 }
 
 // treeChanges begins with the path. It adds patterns, and removes none.

@@ -1,5 +1,12 @@
 package carbon
 
+import (
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+)
+
 // Dialect is the way in which a product's log tells about deployed files.
 type Dialect int
 
@@ -21,6 +28,19 @@ type Tree struct {
 	Dir       string   // below the product's directory
 	Only      []string // if set, the folders of Dir to which the tree is limited
 	Unchecked bool     // it has files of any kind
+	Unfit     string   // why a node of this product must not have the tree
+}
+
+// Ignore returns the patterns that limit the tree to the folders in Only. As in git, each folder above them needs a pair.
+func (t Tree) Ignore() (patterns []string) {
+	for _, folder := range t.Only {
+		above := "/"
+		for name := range strings.SplitSeq(folder, "/") {
+			patterns = lists.AppendNew(patterns, above+"*", "!"+above+name+"/")
+			above += name + "/"
+		}
+	}
+	return patterns
 }
 
 // Port is a place at which a product says whether it is well.
@@ -47,19 +67,32 @@ type Product struct {
 	HotKey  string // of deployment.toml that switches hot deployment
 
 	Trees    []Tree
-	Optional []Tree // on request
+	Optional []Tree // on request, or if the node or its cluster has them
 	Health   []Port // the best first
 	Log      Dialect
 
 	APIsInFiles bool     // a Publisher saves APIs as files, which only the gateways may share
+	NoWebapps   bool     // its ServerDir has no web applications
 	Advice      []string // for whoever sets it up; {home} stands for the product's directory
 	Refusal     string   // why it cannot be set up as a gateway, and what to do instead; likewise
 }
 
+// ServesWithSynapse reports whether the product may have the port of an API gateway.
+func (p Product) ServesWithSynapse() bool {
+	return slices.ContainsFunc(p.Health, func(port Port) bool { return port.Receiver != "" })
+}
+
+// UserStoresTree is the name of the tree that has the secondary user stores alone.
+const UserStoresTree = "userstores"
+
 var (
 	server     = Tree{Name: "server", Dir: ServerDir}
 	tenants    = Tree{Name: "tenants", Dir: TenantsDir}
-	userStores = Tree{Name: "userstores", Dir: UserStoresDir}
+	userStores = Tree{Name: UserStoresTree, Dir: UserStoresDir}
+
+	// emptiedServer is the ServerDir of API Manager 4, which a node of an earlier version has as a tree.
+	emptiedServer = Tree{Name: "server", Dir: ServerDir, Unfit: "API Manager 4 gets its APIs from the control plane and not from files. " +
+		"It deletes such files in " + ServerDir + " at each start, and the other nodes would lose them too"}
 
 	// registryState has what is switched at run time. Each node writes the rest of the registry from its CARs, with dates.
 	registryState = Tree{Name: "registry", Dir: RegistryDir, Unchecked: true, Only: []string{
@@ -100,7 +133,8 @@ var products = []Product{
 		Name: "API Manager", firstMajor: 4, aliases: []string{"API Control Plane", "Universal Gateway", "Traffic Manager"},
 		archives: []string{"wso2am", "wso2am-acp", "wso2am-universal-gw", "wso2am-tm"},
 		Script:   "api-manager.sh", ownScript: true, ConfDir: "repository/conf",
-		Trees: []Tree{userStores, tenants}, Health: append(servlet(versionService), passThrough(8280)), Log: NoLog,
+		Trees: []Tree{userStores, tenants}, Optional: []Tree{emptiedServer},
+		Health: append(servlet(versionService), passThrough(8280)), Log: NoLog,
 		Advice: []string{"API Manager 4 gets its APIs from the control plane, so only user stores and the files of tenants are replicated"},
 	},
 	{
@@ -117,16 +151,16 @@ var products = []Product{
 	},
 	{
 		Name: "Micro Integrator", archives: []string{"wso2mi"}, Script: "micro-integrator.sh", ownScript: true, ConfDir: "conf",
-		Offset: 10, HotKey: "server.hot_deployment",
+		Offset: 10, HotKey: "server.hot_deployment", NoWebapps: true,
 		Trees: []Tree{server}, Optional: []Tree{registryState}, Health: []Port{readiness, passThrough(8280)}, Log: MicroIntegratorLog,
 		Advice: []string{"if you switch message processors, inbound endpoints or tasks at run time, add --tree registry={home}/registry; " +
 			"a new tree of that directory has only their state, because each node writes the rest from its CARs"},
 	},
 	{
 		Name: "Identity Server", archives: []string{"wso2is", "wso2is-km"}, Script: "wso2server.sh", ConfDir: "repository/conf",
-		Trees: []Tree{userStores, tenants}, Health: servlet(healthCheck), Log: NoLog,
-		Advice: []string{"only user stores and the files of tenants are replicated, " +
-			"because web applications, event publishers and streams belong to each installation"},
+		Trees: []Tree{userStores, tenants}, Optional: []Tree{server}, Health: servlet(healthCheck), Log: NoLog,
+		Advice: []string{"web applications, event publishers and streams belong to each installation, " +
+			"so of " + ServerDir + " only userstores is replicated, unless the cluster has all of it as the tree server"},
 	},
 	{
 		Name: "Streaming Integrator", archives: []string{"wso2si"}, ConfDir: "conf", Log: NoLog,

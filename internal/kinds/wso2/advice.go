@@ -1,0 +1,78 @@
+package wso2
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
+	"github.com/gatesync/gatesync/internal/kinds/system"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+)
+
+// unfitRemedy says what to do about a tree that a product must not have.
+const unfitRemedy = "give the nodes of this product and version a cluster of their own, without that tree"
+
+// Advise names slow timers, and what a tree has that a new set-up of its product would not get.
+func (g Gateway) Advise(_ context.Context, _ system.Machine, t config.Tree) (advice []kind.Advice) {
+	home := g.InstallDirs(t.Path)[0]
+	if home == "" {
+		return nil
+	}
+	product := carbon.ProductOf(home)
+	settings := product.SettingsIn(home)
+
+	hasAPIs := product.APIsInFiles && !settings.APIsComeFromDatabase() && t.Path == filepath.Join(home, carbon.ServerDir)
+	if timers := settings.Timers(); hasAPIs && timers.HotDeployment && timers.Poll >= carbon.StockTimers.Poll {
+		advice = append(advice, quickerTimers(timers))
+	}
+	if guessedHealth.MatchString(t.Hooks.Health) && !product.ServesWithSynapse() {
+		advice = append(advice, kind.Advice{
+			What:    "health asks the port of an API gateway, which " + product.Name + " does not have, so `wait` fails",
+			Command: "gatesync up --gateway " + text.Quote("wso2="+home) + " --health ''", Harms: true,
+		})
+	}
+	for _, row := range product.Optional {
+		if t.Path == filepath.Join(home, row.Dir) {
+			advice = append(advice, aboutOptional(t, row)...)
+		}
+	}
+	return advice
+}
+
+func quickerTimers(now carbon.Timers) kind.Advice {
+	return kind.Advice{
+		What: fmt.Sprintf("the gateway looks for changed files every %s, so it may answer 404 that long for an API "+
+			"that another one serves already", now.Poll),
+		Remedy: "if that matters, set DeploymentUpdateInterval to 3 and WorkerInterval to 200 in carbon.xml, and hotupdate.timeout " +
+			"to 200 in axis2.xml, but not on a shared mount; with 500 APIs the polls then take 8% of a core instead of 2%, and a new " +
+			"API may answer 500 for some seconds, until its endpoints are loaded (docs/wso2.md#serve-a-new-api-sooner)",
+	}
+}
+
+// guessedHealth matches the hook that earlier versions wrote for a product that did not answer on Synapse's port.
+var guessedHealth = regexp.MustCompile(`probe http http://127\.0\.0\.1:8\d{3}/services/Version$`)
+
+// aboutOptional returns the advice about a tree that the product has only on request.
+func aboutOptional(t config.Tree, row carbon.Tree) []kind.Advice {
+	if row.Unfit != "" {
+		return []kind.Advice{{What: row.Unfit, Remedy: unfitRemedy, Harms: true}}
+	}
+
+	limits := row.Ignore()
+	if len(limits) == 0 || slices.Contains(t.Ignore, limits[0]) {
+		return nil
+	}
+	additions := lists.Map(limits, func(pattern string) string { return text.Quote("ignore+=" + pattern) })
+	return []kind.Advice{{
+		What: "each node writes the registry from its CARs, so a start makes revisions, and the removal of a CAR may be held; " +
+			"unless you put files there yourself, replicate only the state of message processors, inbound endpoints and tasks",
+		Command: "gatesync rules set --tree " + t.Name + " " + strings.Join(additions, " "),
+	}}
+}

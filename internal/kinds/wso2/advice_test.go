@@ -1,0 +1,41 @@
+package wso2
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/kinds/kindtest"
+	"github.com/gatesync/gatesync/internal/kinds/system"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+)
+
+func TestAdvise(t *testing.T) {
+	const quick = "<Server><Axis2Config><DeploymentUpdateInterval>3</DeploymentUpdateInterval></Axis2Config></Server>"
+	guessed := config.Hooks{Health: "gatesync probe http http://127.0.0.1:8280/services/Version"}
+	for _, c := range []struct {
+		product, carbonXML string
+		tree               config.Tree
+		want               string // empty for no advice
+	}{
+		{"API Manager v2.6.0", "", config.Tree{Path: carbon.ServerDir}, "DeploymentUpdateInterval"},
+		{"API Manager v2.6.0", "", config.Tree{Path: carbon.TenantsDir}, ""},
+		{"API Manager v2.6.0", quick, config.Tree{Path: carbon.ServerDir, Hooks: guessed}, ""},
+		{"API Manager v4.2.0", "", config.Tree{Path: carbon.ServerDir}, "a cluster of their own"},
+		{"API Manager v4.2.0", "", config.Tree{Path: carbon.UserStoresDir}, ""},
+		{"Identity Server v7.1.0", "", config.Tree{Path: carbon.ServerDir, Hooks: guessed}, "--health ''"},
+		{"Identity Server v7.1.0", "", config.Tree{Path: carbon.ServerDir, Hooks: config.Hooks{Health: "true"}}, ""},
+		{"Micro Integrator v4.6.0", "", config.Tree{Path: carbon.ServerDir, Hooks: guessed}, ""},
+		{"Micro Integrator v4.6.0", "", config.Tree{Path: carbon.RegistryDir}, "org.apache.synapse.inbound"},
+		{"Micro Integrator v4.6.0", "", config.Tree{Path: carbon.RegistryDir, Ignore: []string{"/*"}}, ""},
+	} {
+		home := kindtest.Install(t, map[string]string{carbon.VersionFile: "WSO2 " + c.product, "repository/conf/carbon.xml": c.carbonXML})
+		c.tree.Path = home + "/" + c.tree.Path
+
+		got := Gateway{}.Advise(t.Context(), system.Machine{}, c.tree)
+		if (len(got) == 0) != (c.want == "") || !strings.Contains(fmt.Sprint(got), c.want) {
+			t.Errorf("%s with %s: %+v, want %q", c.product, c.tree.Path, got, c.want)
+		}
+	}
+}
