@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"reflect"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/linkstate"
@@ -80,8 +81,8 @@ type Config struct {
 	// may be nil.
 	Placed func()
 
-	// Loop tunes the decisions. Open fills in Self, Tree, Edits, Ignore and ClusterWins. The zero
-	// value means loop.DefaultConfig.
+	// Loop tunes the decisions. Open fills in Self, Tree, Edits, Ignore and ClusterWins. If Settle is zero,
+	// each zero field gets its value from loop.DefaultConfig. Otherwise a zero stays, because it may be meant.
 	Loop loop.Config
 
 	// Mounts knows which nodes have the same directory. nil means that this node
@@ -112,14 +113,7 @@ func (c *Config) setDefaults() {
 	}
 	c.ScanInterval = cmp.Or(c.ScanInterval, time.Minute)
 	if c.Loop.Settle == 0 {
-		set := c.Loop
-		c.Loop = loop.DefaultConfig(c.Self, c.Tree)
-		c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order, c.Loop.ClusterIgnore = set.Adopt, set.WholeImport, set.Order, set.ClusterIgnore
-		c.Loop.OtherVersion, c.Loop.LostLock, c.Loop.Drafts, c.Loop.BusyAfter = set.OtherVersion, set.LostLock, set.Drafts, set.BusyAfter
-		c.Loop.History = set.History
-		if set.MaxDelete != (manifest.DeleteLimit{}) {
-			c.Loop.MaxDelete = set.MaxDelete
-		}
+		fillZeroFields(&c.Loop, loop.DefaultConfig(c.Self, c.Tree))
 	}
 	c.Loop.Self, c.Loop.Tree, c.Loop.Edits, c.Loop.ClusterWins, c.Loop.Ignore = c.Self, c.Tree, c.Edits, c.ClusterWins, c.Ignore
 	c.Loop.LocalTarget = func(e manifest.Entry) (string, error) { return c.Connected().Local(e) }
@@ -128,5 +122,14 @@ func (c *Config) setDefaults() {
 	}
 	if c.Mounts != nil {
 		c.Loop.Placing, c.Loop.Former = true, c.Mounts.Former
+	}
+}
+
+// fillZeroFields gives each field of cfg that is zero its default.
+func fillZeroFields(cfg *loop.Config, defaults loop.Config) {
+	for field, value := range reflect.ValueOf(cfg).Elem().Fields() {
+		if value.IsZero() {
+			value.Set(reflect.ValueOf(defaults).FieldByIndex(field.Index))
+		}
 	}
 }
