@@ -262,6 +262,8 @@ func (p *player) parse(f []string) Event {
 	switch f[0] {
 	case "start":
 		return Tick{}
+	case "gateway-runs":
+		return GatewayState{}
 	case "recheck":
 		return Recheck{}
 	case "ignored":
