@@ -96,3 +96,18 @@ func (w *world) correctSome() {
 		})
 	}
 }
+
+// approveRefused lets operators follow the manual for a tree that takes no edits, which rechecks only what was approved since its start.
+func (w *world) approveRefused() {
+	for _, n := range w.nodes {
+		if !n.alive || n.edits == manifest.EditsOffered {
+			continue
+		}
+
+		refused := slices.Clone(n.loop.Status().Noted[loop.GuardCheck])
+		refused = slices.DeleteFunc(refused, func(p manifest.Path) bool { return n.approvedIn[p] == n.life })
+		if len(refused) > 0 {
+			n.rule(loop.Approve, refused...)
+		}
+	}
+}

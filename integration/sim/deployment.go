@@ -11,7 +11,7 @@ import (
 
 // pauseForDeployment pauses the loop of a local tree for some seconds.
 func (n *node) pauseForDeployment() {
-	if !n.alive || n.on != nil || n.paused() {
+	if !n.alive || n.on != nil || n.paused() || n.awaitsVerdict() {
 		return
 	}
 	n.w.trace("node %d: a deployment begins", n.index)

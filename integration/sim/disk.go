@@ -10,12 +10,13 @@ import (
 
 // disk models the disk of one tree. Its inodes hold content, not digests.
 type disk struct {
-	at      map[manifest.Path]*inode
-	inos    uint64
-	changed func(p manifest.Path, was *inode)   // called before each change, unless nil
-	placed  map[manifest.Path]map[entryKey]bool // everything that daemons have ever written
-	deleted map[manifest.Path]bool              // paths that gateways, operators or power cuts have removed since the disk was last filled
-	undo    []func()                            // reverts the changes of directories and modes since the last flush, oldest first
+	at       map[manifest.Path]*inode
+	inos     uint64
+	changed  func(p manifest.Path, was *inode)   // called before each change, unless nil
+	placed   map[manifest.Path]map[entryKey]bool // everything that daemons have ever written
+	deleted  map[manifest.Path]bool              // paths that gateways, operators or power cuts have removed since the disk was last filled
+	oldTimes map[manifest.Path]int64             // the mtimes of restored directories in which nothing has changed since
+	undo     []func()                            // reverts the changes of directories and modes since the last flush, oldest first
 }
 
 type inode struct {
@@ -34,7 +35,10 @@ type inode struct {
 }
 
 func newDisk() *disk {
-	return &disk{at: map[manifest.Path]*inode{}, placed: map[manifest.Path]map[entryKey]bool{}, deleted: map[manifest.Path]bool{}}
+	return &disk{
+		at: map[manifest.Path]*inode{}, placed: map[manifest.Path]map[entryKey]bool{}, deleted: map[manifest.Path]bool{},
+		oldTimes: map[manifest.Path]int64{},
+	}
 }
 
 // tick is the resolution of file times in the kernel.
@@ -64,6 +68,7 @@ func (d *disk) set(p manifest.Path, i *inode) {
 		d.changed(p, old)
 	}
 	d.undo = append(d.undo, func() { d.restore(p, old) })
+	delete(d.oldTimes, p.Dir())
 	d.restore(p, i)
 }
 

@@ -15,7 +15,9 @@
 //   - the probes of a standby copy (standby.go), and the file work of moves (move.go, formerdir.go);
 //   - hooks (hooks.go) and the process that they reload (proxy.go);
 //   - holds and rollouts (rollout.go), with heartbeats and terms of leaders (steering.go);
-//   - gateways (gateway.go, edit.go) and operators (operator.go).
+//   - gateways (gateway.go, edit.go) and operators (operator.go);
+//   - stopped gateways and restored backups (backup.go), the planner that waits for writers (drafts.go),
+//     and what the other settings of the loop ask about (settings.go).
 //
 // oracle.go checks each commit, deletionoracle.go the deletion limit, nodeoracle.go each offer and
 // each step, and ledger.go and check.go the end of a run. truth.go checks the record of each

@@ -15,6 +15,7 @@ func (n *node) replace(p manifest.Path, text string) {
 		return
 	}
 	n.w.ledger.excuse(d.at[p], overwrittenByGateway)
+	n.beginWrite(text)
 	n.finished(p, d.put(p, text, n.wall()))
 }
 
@@ -111,6 +112,7 @@ func (n *node) reportChange(paths ...manifest.Path) {
 	}
 	for _, p := range hints {
 		n.rules.wrote(p, n.disk.at[p].entry())
+		n.writers.changed(p, n.w.now)
 		for _, o := range n.diskUsers() {
 			n.w.oracle.deletions.wrote(o, p, n.disk.at[p].entry())
 		}

@@ -15,6 +15,8 @@ func (n *node) post(ev loop.Event) {
 		n.do(e)
 	}
 	n.wakeHooks()
+	n.watchWriter()
+	n.endAwaited()
 	if strayed := n.loop.InvalidTransition(); strayed != "" {
 		n.w.fail("node %d: %s", n.index, strayed)
 	}
@@ -38,6 +40,7 @@ func (n *node) do(e loop.Effect) {
 			n.later(30*time.Millisecond, func() { n.fetch(ref.Digest) })
 		}
 	case loop.Apply:
+		n.checkConnected(e.Steps)
 		n.later(5*time.Millisecond, func() { n.apply(e) })
 	case loop.Record:
 		n.persist(job{updates: e.Updates})
@@ -54,6 +57,11 @@ func (n *node) do(e loop.Effect) {
 	case loop.Ruled: // the operators here do not wait for the answer
 	case loop.Joined:
 		n.persist(job{joined: true})
+	case loop.Started: // only a request of `resync` ends with it
+	case loop.AskGateway:
+		n.askGateway()
+	case loop.AskOtherTrees: // a node has one tree here
+		n.later(5*time.Millisecond, func() { n.post(loop.OtherTrees{}) })
 	case loop.Rescan:
 		n.later(50*time.Millisecond, n.scan)
 	case loop.Wake:

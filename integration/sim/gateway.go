@@ -83,6 +83,7 @@ func (n *node) writeInPlace(p manifest.Path) {
 	i.whole = i.text
 	n.w.ledger.excuse(i, overwrittenByGateway)
 	whole := w.content()
+	n.beginWrite(whole)
 	var write func(piece int)
 	write = func(piece int) {
 		if i.writers == 0 {

@@ -55,6 +55,7 @@ func (n *node) observe(at loop.LookAt) loop.Observation {
 		obs.Result = loop.Busy
 		return obs
 	case i == nil:
+		obs.DirMTime = n.dirTime(at.Path)
 		return obs
 	}
 	obs.Result, obs.Entry, obs.Stamp = loop.Seen, i.entry(), i.seen()

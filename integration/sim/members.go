@@ -40,6 +40,9 @@ func (w *world) join() {
 	for range w.rng.IntN(6) {
 		n.gatewayActs()
 	}
+	if w.opt.stockFiles {
+		n.replace(stockFile, w.text())
+	}
 	n.rules.joins(n.disk)
 	w.admit(n)
 }

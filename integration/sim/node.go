@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -23,6 +22,10 @@ type node struct {
 	leases bool           // leases work on its file system
 	adopt  bool           // it joined with --adopt
 	edits  manifest.Edits // the setting for edits in its tree during this run of the daemon
+
+	clusterWins bool // its daemon gives up what differs at each start
+	unconnected bool // it has not connected the tree into which treeLink leads
+	hasLostLock bool // its commands write without their lock
 
 	on     *mount // the shared mount with its tree, or nil for a local tree
 	acting bool   // it believes that it is the steward
@@ -50,6 +53,10 @@ type node struct {
 	root  root
 	gone  bool // removed for good
 
+	stopped  bool // the gateway does not run
+	restored restoredTree
+	writers  writerWatch
+
 	// State in the daemon's memory.
 	alive   bool
 	life    int // number of this run of the daemon; events of earlier runs are ignored
@@ -68,7 +75,8 @@ type node struct {
 
 	pausedLife int // the run of the daemon whose loop is paused for a deployment, or 0
 
-	left map[manifest.Path]leftChange // by restores
+	left       map[manifest.Path]leftChange // by restores
+	approvedIn map[manifest.Path]int        // the run of the daemon in which an operator has last approved each path
 }
 
 // savedState is the part of the executor's state that survives a restart.
@@ -95,7 +103,10 @@ func (w *world) newNode() *node {
 	n.id = fmt.Sprintf("n-%d", n.index)
 	n.store = newStore(fmt.Sprintf("s-%d", n.index))
 	n.rules, n.excuses = newNodeOracle(), excuses{}
+	n.approvedIn = map[manifest.Path]int{}
+	n.writers = newWriterWatch()
 	n.edits = w.randomEditSetting()
+	n.clusterWins = w.opt.clusterWins > 0 && w.chance(w.opt.clusterWins)
 	w.nodes = append(w.nodes, n)
 	return n
 }
@@ -103,7 +114,7 @@ func (w *world) newNode() *node {
 // announcement returns the command with which the node describes itself in the log.
 func (n *node) announcement() *pb.Command {
 	m := &pb.Member{Id: n.id, Name: n.id, Store: n.store.id, AddressEpoch: n.epoch}
-	if n.w.opt.Rollouts || n.w.opt.lockRuns > 0 {
+	if n.w.opt.needsNewestFormat() {
 		m.Format = logformat.Max
 	}
 	return command(&pb.Command{TimeNs: n.wall(), Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: m}}})
@@ -146,7 +157,6 @@ func (n *node) start() {
 
 // openTree starts a new loop with the saved state. Everything that the loop before had begun ends.
 func (n *node) openTree() {
-	w := n.w
 	n.life++
 	n.wake, n.jobs, n.rest = time.Time{}, nil, map[manifest.Path]quietFile{}
 	n.openRules()
@@ -163,18 +173,9 @@ func (n *node) openTree() {
 	}
 	n.reader = reader{at: st.Followed, floor: st.Floor(), began: st, joiner: st.Joiner}
 	n.reader.began.Ancestors = st.Ancestors.Clone()
-	cfg := loop.DefaultConfig(n.id, treeName)
-	cfg.BatchChanges = cmp.Or(w.opt.Batch, cfg.BatchChanges)
-	cfg.JoinPortion, cfg.Ignore = 1, n.ignore.inForce
 	n.edits = n.settings()
-	cfg.WholeImport = w.opt.restores > 0
-	cfg.MaxDelete, cfg.Adopt, cfg.Edits = w.opt.Limit, n.adopt, n.edits
 	n.saved.closed = n.saved.closed || n.edits != manifest.EditsOffered
-	cfg.Placing = n.on != nil || n.standby != nil
-	if cfg.Placing {
-		cfg.Former = n.former
-	}
-	n.loop = loop.New(cfg, st)
+	n.loop = loop.New(n.loopConfig(), st)
 	n.rules.started(n.saved.notes)
 	n.startHooks()
 	n.startSteering()

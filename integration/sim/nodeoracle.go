@@ -178,6 +178,12 @@ func (r *nodeOracle) violation(n *node, c manifest.Change) string {
 		return "its tree was read-only at the time of the edit"
 	case n.echoes(c):
 		return "its gateway did that to a version that it rejects (NoEcho)"
+	case n.spreadsBackup(c):
+		return "a restored backup has left that (NoSurpriseDelete)"
+	case n.isUnfinished(c):
+		return "its writer has not finished (NoTornFile)"
+	case n.settingViolation(c) != "":
+		return n.settingViolation(c)
 	case c.New.IsDir():
 	case c.New.Absent():
 		if n.on != nil && n.w.oracle.view().Manifest.Entry(p).Absent() && n.disk.placed[p][entry] {

@@ -36,6 +36,7 @@ func (n *node) excuseApproved(paths []manifest.Path) {
 	for _, p := range n.held() {
 		if len(paths) == 0 || slices.ContainsFunc(paths, func(q manifest.Path) bool { return p == q || p.Under(q) || q.Under(p) }) {
 			n.excuses.grant(p, approvedPath)
+			n.approvedIn[p] = n.life
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 // Options describe a run. Most of them count faults.
@@ -37,6 +38,20 @@ type Options struct {
 	ruleChanges int // of the ignore patterns
 	shortages   int // of room in a tree; each comes with writers that meet deletions
 
+	history      bool    // the loop knows the history and the cluster's rules, as in production
+	drafts       bool    // edits wait until their writer has finished
+	stops        int     // of gateways
+	waits        int     // runs of `gatesync wait`
+	busyWriters  int     // programs that keep writing one file
+	backups      int     // that are restored into a tree
+	lockedWrites int     // by commands that may have lost their lock
+	treeLinks    int     // links into another tree
+	stockFiles   bool    // joiners have a file of another version of the gateway
+	preset       string  // decides the order of files
+	clusterWins  float64 // share of nodes that give up their differences at each start
+
+	configured func(*loop.Config) // is called with the settings of each new loop, unless nil
+
 	ReadOnly float64 // share of nodes whose trees accept no edits, at least for some time
 
 	Rollouts bool // all changes are released step by step
@@ -63,6 +78,8 @@ type Options struct {
 	Trace   func(string)        // receives one line for each event, unless nil
 	Excused func(reason string) // is called for each violation that a documented exception allows, unless nil
 }
+
+func (o Options) needsNewestFormat() bool { return o.Rollouts || o.lockRuns > 0 || o.treeLinks > 0 }
 
 // DefaultOptions returns a run of moderate size, which takes some milliseconds of real time.
 // The seed also decides which faults it has, so that rare faults meet in some runs and are
@@ -109,6 +126,14 @@ func DefaultOptions(seed uint64) Options {
 	}
 	if rng.IntN(3) == 0 && o.Stagings == 0 {
 		o.Chmods = 2 + upTo(6)
+	}
+
+	o.history = true
+	o.stops = upTo(2)
+	o.waits = upTo(2)
+	if rng.IntN(3) == 0 {
+		o.drafts = true
+		o.busyWriters = upTo(1)
 	}
 	return o
 }

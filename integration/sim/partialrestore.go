@@ -57,6 +57,7 @@ func (n *node) restoreOne() {
 func (n *node) rewritten(paths ...manifest.Path) {
 	for _, q := range paths {
 		maps.DeleteFunc(n.left, func(p manifest.Path, _ leftChange) bool { return p == q || p.Under(q) || q.Under(p) })
+		maps.DeleteFunc(n.restored.files, func(p manifest.Path, _ *inode) bool { return p == q || p.Under(q) || q.Under(p) })
 	}
 }
 

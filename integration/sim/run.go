@@ -24,6 +24,7 @@ func Run(opt Options) error {
 	w.endFaults()
 	w.endRules()
 	w.correctSome()
+	w.after(time.Minute, w.approveRefused)
 	w.returnByCommand()
 	w.settle(settleTimeout)
 	if w.fault == nil {
@@ -71,7 +72,7 @@ func (w *world) createCluster() {
 	for _, n := range w.nodes {
 		w.append(record{cmd: n.announcement()})
 	}
-	if w.opt.Rollouts || w.opt.lockRuns > 0 {
+	if w.opt.needsNewestFormat() {
 		w.startLockRuns()
 		w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: logformat.Max}}})})
 		w.decidePauses()
@@ -150,7 +151,30 @@ func (w *world) scheduleFaults() {
 	for range w.opt.restores {
 		w.during(func() { w.someNode().restoreOne() })
 	}
+	w.scheduleWriters()
 	w.steer()
+}
+
+// scheduleWriters schedules what the loop has to tell from ordinary edits.
+func (w *world) scheduleWriters() {
+	for range w.opt.stops {
+		w.during(func() { w.someNode().stopGateway(w.some(10 * time.Second)) })
+	}
+	for range w.opt.waits {
+		w.during(func() { w.someNode().runWait() })
+	}
+	for range w.opt.busyWriters {
+		w.during(func() { w.someNode().writeConstantly() })
+	}
+	for range w.opt.backups {
+		w.scheduleBackup()
+	}
+	for range w.opt.lockedWrites {
+		w.during(func() { w.someNode().writeUnderLock() })
+	}
+	for range w.opt.treeLinks {
+		w.during(w.linkOtherTree)
+	}
 }
 
 // endFaults ends all faults.

@@ -68,6 +68,11 @@ func TestPromise_Gateway_SimulatedChecks(t *testing.T) { simulate(t, CheckOption
 //test:medium
 func TestPromise_NoSurpriseDelete_SimulatedRestores(t *testing.T) { simulate(t, restoreOptions, 100) }
 
+// TestPromise_NoSurpriseDelete_SimulatedBackups restores backups into trees, and cuts the power. No restore that a disk shows is offered.
+//
+//test:medium
+func TestPromise_NoSurpriseDelete_SimulatedBackups(t *testing.T) { simulate(t, backupOptions, 100) }
+
 // TestPromise_Truth_SimulatedHooks simulates gateways with slow and failing hooks. A record never
 // claims more than its gateway has loaded, and in the end each gateway has loaded its tree.
 //
@@ -226,8 +231,15 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a joiner holds an earlier revision":              SwitchOptions(5364),
 		"a deleted directory waits for the steward":       SwitchOptions(6546),
 	} {
-		if err := Run(opt); err != nil {
+		if err := Run(asFound(opt)); err != nil {
 			t.Errorf("%s (seed %d): %v", name, opt.Seed, err)
 		}
 	}
+}
+
+// asFound removes the options that are younger than a seed, because each of them gives it another course.
+func asFound(opt Options) Options {
+	opt.history, opt.drafts = false, false
+	opt.stops, opt.waits, opt.busyWriters = 0, 0, 0
+	return opt
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 const treeName = "server"
@@ -32,7 +34,8 @@ type world struct {
 	trials      rolloutOracle
 	term        term
 	ignore      clusterRules
-	texts       int // number of contents so far, which makes each new one unique
+	late        map[manifest.Digest]bool // what commands have written after they had lost their lock
+	texts       int                      // number of contents so far, which makes each new one unique
 	faultsEnded bool
 	fault       error
 
@@ -43,6 +46,7 @@ func newWorld(opt Options) *world {
 	return &world{
 		opt: opt, rng: rand.New(rand.NewPCG(opt.Seed, 42)), now: epoch,
 		cut: map[[2]int]bool{}, oracle: newOracle(), ledger: newLedger(), trials: newRolloutOracle(),
+		late: map[manifest.Digest]bool{},
 	}
 }
 
