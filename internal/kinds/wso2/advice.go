@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
@@ -13,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/system"
+	"github.com/gatesync/gatesync/internal/kinds/webprobe"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
 )
 
@@ -32,11 +34,8 @@ func (g Gateway) Advise(_ context.Context, _ system.Machine, t config.Tree) (adv
 	if timers := settings.Timers(); hasAPIs && timers.HotDeployment && timers.Poll >= carbon.StockTimers.Poll {
 		advice = append(advice, quickerTimers(timers))
 	}
-	if guessedHealth.MatchString(t.Hooks.Health) && !product.ServesWithSynapse() {
-		advice = append(advice, kind.Advice{
-			What:    "health asks the port of an API gateway, which " + product.Name + " does not have, so `wait` fails",
-			Command: "gatesync up --gateway " + text.Quote("wso2="+home) + " --health ''", Harms: true,
-		})
+	if !product.ServesWithSynapse() && len(product.Health) > 0 {
+		advice = append(advice, aboutHealth(t, product, settings)...)
 	}
 	for _, row := range product.Optional {
 		if t.Path == filepath.Join(home, row.Dir) {
@@ -57,7 +56,27 @@ func quickerTimers(now carbon.Timers) kind.Advice {
 }
 
 // guessedHealth matches the hook that earlier versions wrote for a product that did not answer on Synapse's port.
-var guessedHealth = regexp.MustCompile(`probe http http://127\.0\.0\.1:8\d{3}/services/Version$`)
+var guessedHealth = regexp.MustCompile(`^(.* probe http )http://127\.0\.0\.1:(8\d{3})/services/Version$`)
+
+// guessedPort is the port of guessedHealth without the offset.
+const guessedPort = 8280
+
+// aboutHealth returns the command that replaces a guessed health hook by the product's own.
+func aboutHealth(t config.Tree, product carbon.Product, settings carbon.Settings) []kind.Advice {
+	match := guessedHealth.FindStringSubmatch(t.Hooks.Health)
+	if match == nil {
+		return nil
+	}
+
+	asked, _ := strconv.Atoi(match[2]) // it has four digits
+	best := product.Health[0]
+	port := settings.Number(best) + asked - guessedPort
+	health := match[1] + webprobe.LocalURL(best.TLS, "", strconv.Itoa(port), best.Paths[0])
+	return []kind.Advice{{
+		What:    "health asks the port of an API gateway, which " + product.Name + " does not have, so `wait` fails",
+		Command: "gatesync config set trees." + t.Name + ".hooks.health " + text.Quote(health), Harms: true,
+	}}
+}
 
 // aboutOptional returns the advice about a tree that the product has only on request.
 func aboutOptional(t config.Tree, row carbon.Tree) []kind.Advice {

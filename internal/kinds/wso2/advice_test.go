@@ -13,7 +13,7 @@ import (
 
 func TestAdvise(t *testing.T) {
 	const quick = "<Server><Axis2Config><DeploymentUpdateInterval>3</DeploymentUpdateInterval></Axis2Config></Server>"
-	guessed := config.Hooks{Health: "gatesync probe http http://127.0.0.1:8280/services/Version"}
+	guessed := config.Hooks{Health: "gatesync probe http http://127.0.0.1:8282/services/Version"}
 	for _, c := range []struct {
 		product, carbonXML string
 		tree               config.Tree
@@ -24,7 +24,7 @@ func TestAdvise(t *testing.T) {
 		{"API Manager v2.6.0", quick, config.Tree{Path: carbon.ServerDir, Hooks: guessed}, ""},
 		{"API Manager v4.2.0", "", config.Tree{Path: carbon.ServerDir}, "a cluster of their own"},
 		{"API Manager v4.2.0", "", config.Tree{Path: carbon.UserStoresDir}, ""},
-		{"Identity Server v7.1.0", "", config.Tree{Path: carbon.ServerDir, Hooks: guessed}, "--health ''"},
+		{"Identity Server v7.1.0", "", config.Tree{Path: carbon.ServerDir, Hooks: guessed}, "probe http https://127.0.0.1:9445/api/"},
 		{"Identity Server v7.1.0", "", config.Tree{Path: carbon.ServerDir, Hooks: config.Hooks{Health: "true"}}, ""},
 		{"Micro Integrator v4.6.0", "", config.Tree{Path: carbon.ServerDir, Hooks: guessed}, ""},
 		{"Micro Integrator v4.6.0", "", config.Tree{Path: carbon.RegistryDir}, "org.apache.synapse.inbound"},
