@@ -281,6 +281,7 @@ func TestDeployWithHooks(t *testing.T) {
 	write(t, c.dir, "loaded.ok", "")
 	n.must("retry")
 	expectAnswer(t, n.ask("wait", "--timeout", "1s"), 1, "a deployment is in progress")
+	time.Sleep(3 * time.Second) // the reload is overdue then, and must still wait until the tree rests
 	expectAnswer(t, d.finish(), 0, "revision 2: deployed")
 	if is := content(c.dir, "loaded"); strings.Trim(is, "1") != "2" {
 		t.Errorf("the gateway has loaded %q", is)

@@ -19,6 +19,7 @@ type loads struct {
 	loadWait  Wait
 	gathering stopwatch
 	clearing  bool // TreePlan.ClearJoin runs
+	deploying bool // at the last plan
 }
 
 // Running reports whether a hook has begun and not finished.
@@ -33,6 +34,7 @@ func (p *Planner) nextHook(now time.Time, plan *Plan) Hook {
 	}
 	common, unproven := closed, false
 	for _, t := range p.Trees {
+		t.noteDeployment(now)
 		p.noteLoad(now, t)
 		p.noteTrial(now, t)
 		p.noteApproval(t)
@@ -102,6 +104,20 @@ func (p *Planner) Awaited(t *Tree) *Tree {
 		}
 	}
 	return nil
+}
+
+// noteDeployment gives a tree its time to rest when a deployment ends. A reload that has been due for long would
+// otherwise begin before the loop has read the deployed files, and run again for the same files.
+func (t *Tree) noteDeployment(now time.Time) {
+	deploying := t.Pin.Cause == ByDeployment
+	ended := t.deploying && !deploying
+	t.deploying = deploying
+
+	k := t.Tracker
+	if ended && k.record.Loaded.Generation < k.record.Placed.Generation {
+		k.dueSince = now
+		k.newGeneration(now)
+	}
 }
 
 // suspension says why no hook runs for a tree, and no reload for another one.

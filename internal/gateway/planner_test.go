@@ -204,3 +204,30 @@ func TestASecondOfferQueuesOnlyWhileTheTrialFails(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOverdueReloadWaitsUntilADeployedTreeRests(t *testing.T) {
+	p, main, _ := twoTrees(nil, nil)
+	p.Trees = p.Trees[:1]
+	now := time.Unix(1, 0)
+	decideAfter := func(d time.Duration) Hook {
+		now = now.Add(d)
+		main.Tracker.Observe(now, main.Disk.Placement)
+		return p.Decide(now).Run
+	}
+
+	main.Pin = Wait{Cause: ByDeployment, Why: "a deployment is in progress"}
+	decideAfter(0)
+
+	main.Pin = Wait{}
+	main.Disk.Changing = true
+	if hook := decideAfter(time.Minute); hook != "" {
+		t.Fatalf("%s runs before the loop has read the deployed files", hook)
+	}
+
+	main.Disk.Changing = false
+	main.Disk.Checksum++
+	decideAfter(time.Millisecond)
+	if hook := decideAfter(quietPeriod); hook != Apply {
+		t.Errorf("the hook is %q when the tree rests, want apply", hook)
+	}
+}
