@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 func TestAnotherDirectorySavesTheEditsThatItLacks(t *testing.T) {
@@ -51,4 +54,56 @@ func TestAnotherDirectorySavesTheEditsThatItLacks(t *testing.T) {
 			oneConflict(t, b, "f", "mine")
 		})
 	}
+}
+
+// detachedRoot is an opening that stays useless once its mount is gone.
+type detachedRoot struct {
+	*vfs.Root
+	mount   int32
+	current *atomic.Int32
+}
+
+func (r detachedRoot) Check() error {
+	if r.current.Load() != r.mount {
+		return vfs.ErrRootReplaced
+	}
+	return r.Root.Check()
+}
+
+func TestARemountSavesOnlyTheEditsThatTheMountHasLost(t *testing.T) {
+	t.Parallel()
+	h, b := committedFile(t, nil, "f", "old")
+	b.halt()
+	h.setRefuse(errors.New("no quorum"))
+
+	var mounts atomic.Int32 // odd while nothing is mounted
+	b.change = func(c *Config) {
+		c.OpenRoot = func() (vfs.FS, error) {
+			mount := mounts.Load()
+			if mount%2 == 1 {
+				return nil, vfs.ErrRootMissing
+			}
+			root, err := vfs.OpenRoot(b.root, vfs.Options{})
+			return detachedRoot{root, mount, &mounts}, err
+		}
+	}
+	b.write("f", "mine")
+	b.write("overwritten", "first")
+	earlier := time.Now().Add(-time.Minute)
+	must(t, os.Chtimes(b.root+"/f", earlier, earlier))
+	must(t, os.Chtimes(b.root+"/overwritten", earlier, earlier))
+	b.start()
+	b.until("the edits wait", func() bool {
+		st, err := b.s.Status(ctxOf(t))
+		return err == nil && st.Loop.Unsent == 2
+	})
+
+	mounts.Add(1)
+	b.until("the root is lost", func() bool { return b.s.verifyRoot() != nil && b.lost() })
+	b.write("f", "old") // the server has lost this edit
+	b.write("overwritten", "second")
+	mounts.Add(1)
+
+	b.until("the root is back", func() bool { return !b.lost() })
+	oneConflict(t, b, "f", "mine")
 }

@@ -55,7 +55,7 @@ type Found struct {
 // never had a marker of this node. remake is true if an operator wants it to have
 // a new one.
 func (k *rootKeeper) find(
-	ctx context.Context, first, remake bool, prepare func(ctx context.Context, root vfs.FS, other bool) error,
+	ctx context.Context, first, remake bool, prepare func(context.Context, vfs.FS, rootChange) error,
 ) (Found, error) {
 	k.mu.Lock()
 	g, done := k.current, func() {}
@@ -87,7 +87,7 @@ func (k *rootKeeper) find(
 	}
 	news := k.judge(&found, first)
 	if err == nil && prepare != nil {
-		err = prepare(ctx, found.Root.FS, found.Fresh || found.Reopened && g != nil)
+		err = prepare(ctx, found.Root.FS, changeOf(g, found))
 	}
 	if err == nil && news {
 		if err = k.onFound(&found); err != nil {
@@ -116,6 +116,28 @@ func (k *rootKeeper) find(
 		g.replaced = true // its last user closes it
 	}
 	return found, nil
+}
+
+// rootChange says how a root that was found relates to the one that this run had before.
+type rootChange uint8
+
+const (
+	sameOpening rootChange = iota // or the first one of this run, of the directory that the records describe
+	remounted                     // the same directory was opened again
+	otherRoot                     // it may be another directory
+)
+
+// changeOf compares a root with the opening before it, which may be nil.
+func changeOf(before *OpenedRoot, found Found) rootChange {
+	switch {
+	case found.Fresh:
+		return otherRoot
+	case before == nil || !found.Reopened:
+		return sameOpening
+	case before.identity.Same(found.Root.identity):
+		return remounted
+	}
+	return otherRoot
 }
 
 // reopen opens the root, unless the opening g still works. An opening can become useless for good

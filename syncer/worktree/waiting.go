@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/policy/tempname"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -129,21 +131,41 @@ func (t *Tree) SaveEditsOf(file string) error {
 	})
 }
 
-// prepareRoot runs before a root is used. If that is another directory than before, the uncommitted edits
-// that it lacks become conflicts.
-func (t *Tree) prepareRoot(ctx context.Context, root vfs.FS, other bool) error {
+// prepareRoot runs before a root is used. If that is another opening than before, the uncommitted edits
+// that it lacks become conflicts, unless their writer has replaced them.
+func (t *Tree) prepareRoot(ctx context.Context, root vfs.FS, change rootChange) error {
+	other := change != sameOpening
 	if other {
 		unsaved := t.persister.unsavedNotes() // first, so that a note that is saved meanwhile is in one of the two
 		stranded, err := view(t.records, func(tx *sealed.Tx) (edits, error) { return readUncommitted(tx, unsaved) })
 		if err != nil {
 			return err
 		}
-		maps.DeleteFunc(stranded, func(p manifest.Path, e manifest.Entry) bool { return t.hasContent(ctx, root, p, e) })
+		maps.DeleteFunc(stranded, func(p manifest.Path, e manifest.Entry) bool {
+			return t.hasContent(ctx, root, p, e) || change == remounted && t.wasWrittenOver(ctx, root, p, e)
+		})
 		if _, err := t.saveStranded(stranded); err != nil {
 			return err
 		}
 	}
 	return t.recoverStaging(ctx, root, other)
+}
+
+// wasWrittenOver reports whether a program has replaced an edit in the directory that had it. A file system
+// that was mounted again may also have lost the edit, but then its path is missing, older, or as it was agreed on.
+func (t *Tree) wasWrittenOver(ctx context.Context, root vfs.FS, p manifest.Path, edit manifest.Entry) bool {
+	st, err := root.Lstat(p)
+	if errors.Is(err, fs.ErrNotExist) {
+		return tempname.Is(p) // it has got its final name
+	}
+	if err != nil || edit.MTime == 0 || st.MTime <= edit.MTime {
+		return false
+	}
+
+	agreed, err := view(t.records, func(tx *sealed.Tx) (loop.Ancestor, error) {
+		return readRecord(tx.Bucket(bucketAncestor), string(p), decodeAncestor)
+	})
+	return err == nil && !t.hasContent(ctx, root, p, agreed.Entry) // `cp -p` gives an edit an older time than the file that it replaces
 }
 
 // hasContent reports whether a path can be read, and has the content of a file or the target of a link.

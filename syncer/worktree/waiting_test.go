@@ -38,7 +38,7 @@ func TestAnotherRootSavesHeldEditsWhoseNotesAreStillQueued(t *testing.T) {
 		t.Errorf("unsaved after a round: %v", left)
 	}
 	tree.Record(Job{Notes: []loop.Remember{{Path: "withdrawn"}, {Path: "queued", Note: held}}})
-	check(tree.prepareRoot(t.Context(), opened.Found.Root.FS, true))
+	check(tree.prepareRoot(t.Context(), opened.Found.Root.FS, otherRoot))
 
 	saved, err := tree.Conflicts()
 	check(err)
