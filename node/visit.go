@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/linkstate"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node/api"
@@ -146,21 +147,66 @@ func (n *Node) reachCluster(ctx context.Context, o VisitOptions) error {
 // catchUp waits until the log is read, and asks the other members for their state.
 func (n *Node) catchUp(ctx context.Context) error {
 	begun := time.Now()
-	ctx, cancel := n.server.Links().WithElectionTimeout(ctx, api.QuorumWithin)
-	defer cancel()
-	ch, stop := n.log.Watch()
-	defer stop()
-	for !n.log.CaughtUp() || !n.log.Quorum() {
-		if !await.Next(ctx, ch, time.After(currentPollInterval)) {
-			return fmt.Errorf("no leader was found within %s%s; `gatesync resync --from HOST:PORT` names a member to begin with: %w",
-				time.Since(begun).Round(time.Second), n.silentMembers(), cluster.ErrNoQuorum)
-		}
+	links := n.server.Links()
+	if !awaitCaughtUp(ctx, n.log, links) {
+		return fmt.Errorf("no leader was found within %s%s; `gatesync resync --from HOST:PORT` names a member to begin with: %w",
+			time.Since(begun).Round(time.Second), n.silentMembers(), cluster.ErrNoQuorum)
 	}
+
+	ctx, cancel := links.WithElectionTimeout(ctx, api.QuorumWithin)
+	defer cancel()
 	if err := n.log.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
 	n.peers.RefreshWithin(ctx, refreshTimeout)
 	return nil
+}
+
+// electedLog is the log, as awaitCaughtUp uses it.
+type electedLog interface {
+	CaughtUp() bool
+	Leader() (cluster.NodeID, bool)
+	Stats() map[string]string
+	Watch() (ch <-chan struct{}, stop func())
+}
+
+// electionStep is how far the cluster has come in finding a leader. A term begins only if a majority has answered.
+type electionStep struct {
+	term   string
+	leader cluster.NodeID
+}
+
+func electionStepOf(log electedLog) electionStep {
+	leader, _ := log.Leader()
+	return electionStep{log.Stats()["term"], leader}
+}
+
+// maxElectionSteps ends the wait for a cluster that keeps changing its leader.
+const maxElectionSteps = 10
+
+// awaitCaughtUp reports whether the log was read in time. The timeout counts from the last step of an election,
+// because votes are often split on a slow link, and the log can be read only afterwards.
+func awaitCaughtUp(ctx context.Context, log electedLog, links *linkstate.Links) bool {
+	changed, stop := log.Watch()
+	defer stop()
+
+	for range maxElectionSteps {
+		step := electionStepOf(log)
+		waiting, cancel := links.WithElectionTimeout(ctx, api.QuorumWithin)
+		inTime := true
+		for inTime && !log.CaughtUp() && electionStepOf(log) == step {
+			inTime = await.Next(waiting, changed, time.After(currentPollInterval))
+		}
+		cancel()
+
+		if !inTime {
+			return false
+		}
+		if log.CaughtUp() {
+			return true
+		}
+	}
+	return false
 }
 
 // refreshTimeout bounds the wait for the state of a slow member.
