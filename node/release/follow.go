@@ -26,7 +26,7 @@ const (
 	shortestLookPause = 50 * time.Millisecond
 	// These lengthen that pause for a large tree, because a report has the state of each file.
 	lookPauseOfRunning = 20 * time.Microsecond
-	lookPauseOfPending = 200 * time.Microsecond
+	lookPauseOfPending = 300 * time.Microsecond
 	// processInterval is how often a gateway that owes an answer is tested for a sign of life.
 	processInterval = 5 * time.Second
 )

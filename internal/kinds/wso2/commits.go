@@ -109,12 +109,15 @@ func (c *recentCommits) addOthers(r *artifact.Report, view manifest.View, ledger
 	}
 }
 
-// changedPaths returns the paths at which the disk may have changed.
-func changedPaths(f artifact.Facts) []manifest.Path {
+// changedPaths returns the paths at which the disk may have changed. A commit of the content that the ledger has is old news.
+func changedPaths(f artifact.Facts, ledger *deployer.Ledger) []manifest.Path {
 	paths := slices.Clone(f.Paths)
 	for _, commit := range f.Commits {
 		for _, change := range commit.Changes {
-			paths = append(paths, change.Path)
+			known := ledger.VersionOf(change.Path)
+			if known.Gone() || known.Digest != change.New.Digest.String() || change.New.Touches != 0 {
+				paths = append(paths, change.Path)
+			}
 		}
 	}
 	return paths

@@ -23,7 +23,9 @@ import (
 )
 
 // saveInterval is the shortest time between two saves of a ledger. After a crash, the log has what came since.
-const saveInterval = time.Minute
+func saveInterval(files int) time.Duration {
+	return max(time.Minute, time.Duration(files)*15*time.Millisecond)
+}
 
 // Follow returns the reader of wso2carbon.log for a tree in the product's directory.
 func (Gateway) Follow(t kind.Followed) artifact.Follower {
@@ -145,7 +147,7 @@ func (f *follower) look(facts artifact.Facts) artifact.Report {
 	hasNews := facts.Changed || !f.scanned || f.log.gap || !f.log.parser.Empty() || f.deaf != f.isDeaf()
 	restarted := !f.log.process.Started.Equal(f.process)
 	if hasNews || restarted || !f.atRest {
-		if err := f.step(facts.Now, changedPaths(facts)); err != nil {
+		if err := f.step(facts.Now, changedPaths(facts, f.ledger)); err != nil {
 			return artifact.Delay{Time: f.ledger.Delay, Why: "the tree cannot be read: " + err.Error()}.Look(facts)
 		}
 		f.report = f.ledger.Report(f.commits.committed(facts.View))
@@ -156,7 +158,7 @@ func (f *follower) look(facts artifact.Facts) artifact.Report {
 		f.ledger.Heard = facts.Now
 	}
 
-	if facts.Now.Sub(f.saved).Abs() >= saveInterval {
+	if facts.Now.Sub(f.saved).Abs() >= saveInterval(len(f.ledger.Files)) {
 		f.save()
 	}
 	return f.withSilence(f.report)

@@ -120,7 +120,10 @@ var loggedPath = regexp.MustCompile(`(?:/(\d+))?/(synapse-configs/default(?:/[^/
 // locate returns the tenant of an entry, and the path of the tree that it names, or "".
 // The gateway may see the tree at another place, as in a container.
 func (y Layout) locate(e Entry) (tenant string, p manifest.Path) {
-	if e.Kind == CARs && e.File != "" {
+	if e.File == "" {
+		return e.Tenant, ""
+	}
+	if e.Kind == CARs {
 		return e.Tenant, y.join(e.Tenant, CARs+"/"+e.File)
 	}
 	if rel, ok := strings.CutPrefix(e.File, y.Real+"/"); ok && y.Real != "" {

@@ -116,7 +116,8 @@ func earlier(a, b time.Time) time.Time { return lists.Earliest(cmp.Or(a, b), cmp
 
 func (l *Ledger) itemOf(p manifest.Path, f *file, committed func(manifest.Path) Committed) artifact.Item {
 	it := artifact.Item{Path: string(p), State: artifact.Runs}
-	if f.isRunning() && f.Refusal == nil && !f.Stuck && !l.isSaving(p) {
+	isSaving := l.isSaving(p)
+	if f.isRunning() && f.Refusal == nil && !f.Stuck && !isSaving {
 		return it
 	}
 
@@ -126,7 +127,7 @@ func (l *Ledger) itemOf(p manifest.Path, f *file, committed func(manifest.Path) 
 	}
 	r, t := f.Refusal, l.tenantOf(p)
 	switch {
-	case l.isSaving(p):
+	case isSaving:
 		it.State, it.Why = artifact.Pending, "the gateway has yet to write a change that was made through it"
 	case f.WriteBack.explains(l.in.Now):
 		it.State, it.Why = artifact.Pending, "the gateway is about to write the running version back"
