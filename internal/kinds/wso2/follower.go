@@ -54,10 +54,12 @@ type follower struct {
 	ledger   *deployer.Ledger
 	facts    artifact.Facts // of the last look
 	commits  recentCommits
+	states   artifact.Report // of the ledger alone
 	report   artifact.Report // of the last look, without its reason for silence
 
 	scanned bool      // the ledger has all files, except for the paths that the next look names
 	atRest  bool      // the report is current, and time alone does not change it
+	allRun  bool      // the ledger rests, has no item, and has had no news since states was made
 	deaf    bool      // at the last step
 	process time.Time // likewise
 	changed time.Time // the last look after a change of the disk
@@ -120,7 +122,9 @@ func (f *follower) readSettings() {
 	if next, err := vfs.Pass(f.log.mount, "read", func() (settings, error) { return earlier.look(), nil }, nil); err == nil {
 		f.settings = next
 	}
-	f.atRest = f.atRest && f.settings.timers == earlier.timers
+	if f.settings.timers != earlier.timers {
+		f.atRest, f.allRun = false, false
+	}
 	f.ledger.Dialect = f.settings.product.Log
 	f.ledger.Timers = f.settings.timers
 	f.ledger.APIsFromDatabase = f.settings.apisFromDatabase
@@ -144,16 +148,11 @@ func (f *follower) look(facts artifact.Facts) artifact.Report {
 		return f.withSilence(artifact.Delay{Time: f.ledger.Delay}.Look(facts))
 	}
 
-	hasNews := facts.Changed || !f.scanned || f.log.gap || !f.log.parser.Empty() || f.deaf != f.isDeaf()
-	restarted := !f.log.process.Started.Equal(f.process)
-	if hasNews || restarted || !f.atRest {
+	if facts.Changed || !f.scanned || f.hasNewsOfGateway() || !f.atRest {
 		if err := f.step(facts.Now, changedPaths(facts, f.ledger)); err != nil {
 			return artifact.Delay{Time: f.ledger.Delay, Why: "the tree cannot be read: " + err.Error()}.Look(facts)
 		}
-		f.report = f.ledger.Report(f.commits.committed(facts.View))
-		f.report.Items = slices.DeleteFunc(f.report.Items, f.isLossOfIgnoredFile)
-		f.commits.addOthers(&f.report, facts.View, f.ledger)
-		f.atRest = f.ledger.AtRest() && len(f.commits.delayed) == 0
+		f.updateReport(facts.View)
 	} else if !f.deaf {
 		f.ledger.Heard = facts.Now
 	}
@@ -162,6 +161,27 @@ func (f *follower) look(facts artifact.Facts) artifact.Report {
 		f.save()
 	}
 	return f.withSilence(f.report)
+}
+
+// hasNewsOfGateway reports whether its log or its process has changed since the last step.
+func (f *follower) hasNewsOfGateway() bool {
+	restarted := !f.log.process.Started.Equal(f.process)
+	return restarted || f.log.gap || !f.log.parser.Empty() || f.deaf != f.isDeaf()
+}
+
+// updateReport follows a step. While all artifacts run and nothing happens to them, a commit does not change their states.
+func (f *follower) updateReport(view manifest.View) {
+	if !f.allRun {
+		f.states = f.ledger.Report(f.commits.committed(view))
+		f.states.Items = slices.DeleteFunc(f.states.Items, f.isLossOfIgnoredFile)
+	}
+	ledgerRests := f.allRun || f.ledger.AtRest()
+	f.allRun = ledgerRests && len(f.states.Items) == 0
+
+	f.report = f.states
+	f.report.Items = slices.Clip(f.report.Items)
+	f.commits.addOthers(&f.report, view, f.ledger)
+	f.atRest = ledgerRests && len(f.commits.delayed) == 0
 }
 
 // isLossOfIgnoredFile reports whether a save only seems lost, because the ledger does not see its file.
@@ -231,6 +251,7 @@ func (f *follower) step(now time.Time, paths []manifest.Path) error {
 	f.atRest = false
 
 	return f.tree.Use(func(root vfs.FS) error {
+		known := len(f.ledger.Files) // a scan drops those that are ignored now
 		s := scan{root: root, ledger: f.ledger, ignore: f.tree.Ignore, seen: map[manifest.Path]bool{}}
 		if err := s.run(paths); err != nil {
 			return err
@@ -239,6 +260,7 @@ func (f *follower) step(now time.Time, paths []manifest.Path) error {
 			s.changes[i].Received = f.commits.isReceived(f.facts.View, c.Path, f.tree.Self)
 		}
 
+		f.allRun = f.allRun && len(s.changes) == 0 && !f.hasNewsOfGateway() && len(f.ledger.Files) == known
 		f.deaf = f.isDeaf()
 		f.process = f.log.process.Started
 		in := deployer.Input{Now: now, Changes: s.changes, Deaf: f.deaf, Process: f.process, Alive: f.log.process.alive}
