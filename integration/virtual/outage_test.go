@@ -24,7 +24,8 @@ func (s *session) putBack(args []string) error {
 		files = expand(args[2])
 	}
 
-	switch program := cmp.Or(args[1:]...); program {
+	program := cmp.Or(args[1:]...)
+	switch program {
 	case "", "rsync":
 		s.node.PutBack(taken.image)
 	case "tar":
@@ -35,6 +36,7 @@ func (s *session) putBack(args []string) error {
 		return fmt.Errorf("%q is not rsync, tar or cp", program)
 	}
 	s.oracle.restored(s.node, vcluster.TreesOnly, taken, before)
+	s.oracle.writtenOver(before, s.node.Files(), program == "cp")
 	return nil
 }
 

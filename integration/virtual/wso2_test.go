@@ -314,10 +314,10 @@ func (o *oracle) checkRepeats() {
 // bring the same content again, replace a version just as the deployer reads it, or be undone before a poll.
 func (o *oracle) judgeRepeat(d deployment, content string) {
 	defer o.lock()()
-	versions := o.ledger.versions(d.file)
-	writes := len(versions) - 1 + o.rewrites[d.file]
+	versions := o.ledger[d.file] // none for a stock file
+	writes := max(0, len(versions)-1) + o.rewrites[d.file]
 	causes := writes
-	if content != versions[0].content {
+	if len(versions) > 0 && content != versions[0].content {
 		causes--
 	}
 
@@ -325,5 +325,15 @@ func (o *oracle) judgeRepeat(d deployment, content string) {
 	o.counts["repeated deployments judged"]++
 	if o.repeats[d] > causes {
 		o.report(ruleOnce, fmt.Sprintf("%s has deployed %s again, after %d writes", d.node.Name, d.file, writes))
+	}
+}
+
+// writtenOver counts one write for each file that a restore beside a running gateway has changed or given a new time.
+func (o *oracle) writtenOver(before, after vcluster.Files, newTimes bool) {
+	defer o.lock()()
+	for file, content := range before {
+		if newTimes || after[file] != content {
+			o.rewrites[file]++
+		}
 	}
 }
