@@ -2,6 +2,7 @@ package tree
 
 import (
 	"hash/maphash"
+	"maps"
 
 	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/manifest"
@@ -15,6 +16,7 @@ type contentHistory struct {
 	upgraded map[uint64]bool              // that revision changed the version of the gateway
 	edited   map[uint64]manifest.Revision // the last other revision of each path
 	upTo     manifest.Revision            // that it was told of
+	oldest   manifest.Revision            // it has forgotten the revisions before this one
 }
 
 // heldContent identifies a file or a symlink at a path.
@@ -52,15 +54,23 @@ func (f *contentHistory) add(commits []manifest.Commit, now manifest.Revision) {
 	f.upTo = max(f.upTo, now)
 }
 
-// has reports whether a path has held this file or symlink.
-func (f *contentHistory) has(p manifest.Path, e manifest.Entry) bool {
-	return f.keeps(p, e, 0)
+// trim forgets the revisions before oldest, as the log has done.
+func (f *contentHistory) trim(oldest manifest.Revision) {
+	if oldest <= f.oldest {
+		return
+	}
+	f.oldest = oldest
+
+	isTrimmed := func(_ uint64, last manifest.Revision) bool { return last < oldest }
+	maps.DeleteFunc(f.held, isTrimmed)
+	maps.DeleteFunc(f.edited, isTrimmed)
+	maps.DeleteFunc(f.upgraded, func(key uint64, _ bool) bool { return f.held[key] == 0 })
 }
 
-// keeps reports whether a history that begins at oldest has this file or symlink at the path.
-func (f *contentHistory) keeps(p manifest.Path, e manifest.Entry, oldest manifest.Revision) bool {
-	last, ok := f.held[f.key(p, e)]
-	return ok && last >= oldest
+// has reports whether a path has held this file or symlink.
+func (f *contentHistory) has(p manifest.Path, e manifest.Entry) bool {
+	_, ok := f.held[f.key(p, e)]
+	return ok
 }
 
 func (f *contentHistory) key(p manifest.Path, e manifest.Entry) uint64 {

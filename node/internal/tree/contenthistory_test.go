@@ -22,9 +22,6 @@ func TestFormersKnowWhatAPathHasHeld(t *testing.T) {
 	if f.upTo != 9 {
 		t.Errorf("told up to %d", f.upTo)
 	}
-	if !f.keeps("a", content("1"), 4) || f.keeps("a", content("trimmed"), 4) || f.keeps("b", content("1"), 0) {
-		t.Error("a history that begins at revision 4 has the content that revision 4 replaced, and no older one")
-	}
 	other := content("1")
 	other.Mode = 0o600
 	for _, c := range []struct {
@@ -38,5 +35,14 @@ func TestFormersKnowWhatAPathHasHeld(t *testing.T) {
 		if f.has(manifest.Path(c.path), c.e) != c.want {
 			t.Errorf("%s %v: not %v", c.path, c.e, c.want)
 		}
+	}
+
+	f.trim(4)
+	if !f.has("a", content("1")) || f.has("a", content("trimmed")) || f.has("b", content("1")) {
+		t.Error("a history that begins at revision 4 has the content that revision 4 replaced, and no older one")
+	}
+	f.trim(10)
+	if left := len(f.held) + len(f.edited) + len(f.upgraded); left != 0 {
+		t.Errorf("%d entries outlive the whole history", left)
 	}
 }

@@ -69,8 +69,8 @@ func (t *treeMounts) Say(ctx context.Context, g cluster.MountReport) error {
 	return machine.OutcomeErr(out)
 }
 
-// Former reports whether a path has held some content, as far back as the history went at
-// the first question. A new steward asks that. The history is read only once, because an
+// Former reports whether a path has held some content, as far back as the history goes.
+// A new steward asks that. The history is read only once, because an
 // rsync on the file server causes a question for each file.
 func (t *treeMounts) Former(p manifest.Path, e manifest.Entry) bool {
 	t.mu.Lock()
@@ -93,11 +93,7 @@ func (t *treeMounts) versionGuard(p manifest.Path, e manifest.Entry, begun manif
 }
 
 // InHistory reports whether a revision that the log still keeps has some content at a path.
-func (t *treeMounts) InHistory(p manifest.Path, e manifest.Entry) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.history().keeps(p, e, t.Oldest())
-}
+func (t *treeMounts) InHistory(p manifest.Path, e manifest.Entry) bool { return t.Former(p, e) }
 
 // keptCommits returns all revisions of the tree that the log still has.
 func (t *treeMounts) keptCommits() []manifest.Commit {
@@ -110,6 +106,7 @@ func (t *treeMounts) history() *contentHistory {
 	now := t.Revision()
 	commits, _ := t.Since(t.tree, max(t.formers.upTo, t.Oldest()-1))
 	t.formers.add(commits, now)
+	t.formers.trim(t.Oldest())
 	return t.formers
 }
 
