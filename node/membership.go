@@ -28,6 +28,7 @@ type membership struct {
 	leaving       *api.Leaving
 	drain         *api.Drain
 	divergence    *halt.Divergence
+	renewer       *certificates.Renewer
 	rejoinRefusal atomic.Pointer[string] // why this node could not join again; nil if it has not tried
 }
 
@@ -51,6 +52,7 @@ func (n *membership) open() {
 		Self: n.file.Node, Group: n.clusterLog(), Peers: n.peers, Now: time.Now, Logger: n.logger,
 		Policy: n.settings.votes, Seeds: n.cfg.Seeds, Departing: n.leaving.Departing,
 	}
+	n.renewer = n.newRenewer()
 }
 
 func (n *membership) start(s *stages) {
@@ -74,7 +76,7 @@ func (n *membership) start(s *stages) {
 	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Fit: n.trees.MaySteward,
 		Logger: n.logger}).Run)
 	s.run("upgrade", time.Second, (&leader.FormatUpgrade{Self: n.file.Node, Log: n.clusterLog(), Logger: n.logger}).Run)
-	s.run("certificate", time.Second, n.renewer().Run).flushes()
+	s.run("certificate", time.Second, n.renewer.Run).flushes()
 	s.run("CA", time.Second, (&leader.CARotation{Self: n.file.Node, Log: n.clusterLog(), Certs: n.own.Certificates, Logger: n.logger}).Run)
 	if n.opts.Visit {
 		return
@@ -90,7 +92,7 @@ func (n *membership) start(s *stages) {
 	}).Run)
 }
 
-func (n *membership) renewer() *certificates.Renewer {
+func (n *membership) newRenewer() *certificates.Renewer {
 	return &certificates.Renewer{
 		Identity: n.identity, Files: datadir.IdentityFiles(n.cfg), OwnPKI: n.cfg.TLS.Own(), Dial: n.server, Now: time.Now, Logger: n.logger,
 		Log: n.clusterLog(), LogRead: n.members.LogRead, Prune: n.server.Prune, Reload: n.renew, Life: n.cfg.TLS.Lifetime.Std(),

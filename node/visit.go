@@ -79,7 +79,13 @@ func Visit(ctx context.Context, cfg config.Config, o VisitOptions, fn func(conte
 		}
 		called = true
 		recording := n.router.Recording(func(context.Context) remote.Actor { return remote.ActorOf(ctx) })
-		return local.InProcess(n.localService(), func(c pb.LocalClient) error { return fn(ctx, c) }, recording...)
+		command := func() error {
+			return local.InProcess(n.localService(), func(c pb.LocalClient) error { return fn(ctx, c) }, recording...)
+		}
+		if o.ReadOnly {
+			return command()
+		}
+		return n.withUpkeep(ctx, command)
 	}
 	err := runFor(ctx, cfg, o, work)
 	if o.Repeatable && rejoins(err) {

@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/linkstate"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
@@ -115,6 +116,19 @@ func followObstacle(ctx context.Context, log localLog, links *linkstate.Links, t
 		return &pb.Obstacle{Why: trees.NotPlaced(st.Loop.Failing[0]), PatienceNs: int64(retryGracePeriod)}
 	}
 	return nil
+}
+
+// fullDiskObstacle returns a path whose content cannot be fetched while the data directory's disk is full, or nil.
+// Retries do not help then, so it has no grace period.
+func fullDiskObstacle(ctx context.Context, blobs *content.Store, t *trees.Tree) *pb.Obstacle {
+	if blobs == nil || !blobs.Full() {
+		return nil
+	}
+	st, err := t.Syncer.Status(ctx)
+	if err != nil || len(st.Loop.Failing) == 0 {
+		return nil
+	}
+	return &pb.Obstacle{Why: trees.NotPlaced(st.Loop.Failing[0])}
 }
 
 // placeObstacle returns the first wait of a tree's revisions that needs a person, or nil.

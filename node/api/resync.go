@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/linkstate"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -41,6 +42,7 @@ func (s *localService) Resync(req *pb.ResyncRequest, stream grpc.ServerStreaming
 	r := Resync{Log: s.cfg.Log, Trees: trees, Traffic: s.cfg.Traffic, Send: stream.Send, flush: s.flushMembers, noDaemon: s.cfg.Router == nil}
 	r.links = s.cfg.Peers.Links()
 	r.request = req
+	r.blobs = s.cfg.Blobs
 	r.justStarted = s.startedSince(req.GetBegunNs())
 	if req.GetDryRun() {
 		if !s.cfg.Log.Quorum() && !s.cfg.KnowsCommitted() {
@@ -71,6 +73,7 @@ type Resync struct {
 	request  *pb.ResyncRequest // may be nil
 	tally    *fileTally        // may be nil
 	links    *linkstate.Links
+	blobs    *content.Store // may be nil
 
 	justStarted bool // the node has started after the command
 }
@@ -198,7 +201,7 @@ func (r Resync) converge(ctx context.Context, set *trees.Set, notes *pb.Summary)
 // obstacle returns the first reason why a tree will not get the newest revision, or nil.
 func (r Resync) obstacle(ctx context.Context) *pb.Obstacle {
 	for _, t := range r.Trees {
-		if o := cmp.Or(settleObstacle(ctx, r.Log, r.links, t), followObstacle(ctx, r.Log, r.links, t)); o != nil {
+		if o := cmp.Or(fullDiskObstacle(ctx, r.blobs, t), settleObstacle(ctx, r.Log, r.links, t), followObstacle(ctx, r.Log, r.links, t)); o != nil {
 			o.Why = fmt.Sprintf("tree %s: %s", t.Config.Name, o.GetWhy())
 			return o
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/longlock"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -55,6 +56,8 @@ type Renewer struct {
 	Now      func() time.Time
 	Life     time.Duration // of the certificates that this node signs; 0 means any
 	Logger   *slog.Logger
+
+	following longlock.Mutex // held by follow, which may wait for another member
 
 	warned   time.Time           // when the Renewer last warned that the certificate ends soon
 	failures int                 // in a row
@@ -139,12 +142,18 @@ func (r *Renewer) look(ctx context.Context) error {
 	return r.follow(ctx)
 }
 
+// RenewIfDue returns when the certificate and the CA file are up to date. It may run beside Run.
+func (r *Renewer) RenewIfDue(ctx context.Context) error { return r.follow(ctx) }
+
 // follow renews the certificate if the clock or the log demands it, and writes the CAs
 // of the log to the CA file.
 func (r *Renewer) follow(ctx context.Context) error {
 	if r.OwnPKI {
 		return nil
 	}
+	r.following.Lock()
+	defer r.following.Unlock()
+
 	due := r.due()
 	if !r.LogRead() { // the CAs in the log may be outdated, so only the clock counts
 		if !due {

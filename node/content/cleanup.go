@@ -50,7 +50,7 @@ type Cleanup struct {
 func (j *Cleanup) Run(ctx context.Context) error {
 	tick := time.NewTicker(cleanupInterval)
 	defer tick.Stop()
-	var room <-chan time.Time
+	room := j.makeRoomSoon(ctx) // the disk may have filled while the node did not run
 	for {
 		pulse.Idle(ctx)
 		select {
@@ -65,16 +65,21 @@ func (j *Cleanup) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		pulse.Busy(ctx, pulse.Long)
-		if err := j.trim(ctx); err != nil && ctx.Err() == nil {
-			j.Logger.Warn("cannot trim the history now", "err", err)
-		}
-		if err := j.collect(ctx); err != nil && ctx.Err() == nil {
-			j.Logger.Warn("cannot collect content now", "err", err)
-		}
-		j.Blobs.age()
-		if err := j.forgetDropped(); err != nil {
-			j.Logger.Warn("cannot save which old versions were dropped", "err", err)
-		}
+		j.Once(ctx)
+	}
+}
+
+// Once does what Run does each hour, and logs what fails. It must not run beside Run.
+func (j *Cleanup) Once(ctx context.Context) {
+	if err := j.trim(ctx); err != nil && ctx.Err() == nil {
+		j.Logger.Warn("cannot trim the history now", "err", err)
+	}
+	if err := j.collect(ctx); err != nil && ctx.Err() == nil {
+		j.Logger.Warn("cannot collect content now", "err", err)
+	}
+	j.Blobs.age()
+	if err := j.forgetDropped(); err != nil {
+		j.Logger.Warn("cannot save which old versions were dropped", "err", err)
 	}
 }
 

@@ -31,6 +31,7 @@ type oldVersion struct {
 // makeRoom drops old versions of files until the disk has space for new ones. It reports
 // whether it has to be called again.
 func (j *Cleanup) makeRoom(ctx context.Context) (again bool, err error) {
+	j.Blobs.full.Store(false)
 	short, err := j.Blobs.Shortage()
 	if err != nil || short.Large == 0 {
 		return false, err
@@ -40,6 +41,7 @@ func (j *Cleanup) makeRoom(ctx context.Context) (again bool, err error) {
 	}
 	dropped, left, err := j.dropFor(short)
 	if err != nil || dropped == 0 {
+		j.Blobs.full.Store(err == nil && !left)
 		return left, err
 	}
 	if err := j.collect(ctx); err != nil {

@@ -8,6 +8,7 @@ import (
 	"math"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
@@ -27,6 +28,7 @@ type Store struct {
 	Dropped *Dropped
 
 	opened time.Time
+	full   atomic.Bool
 
 	mu sync.Mutex
 	// When content was put or found last, in seconds since opened: after the last collection, and
@@ -44,6 +46,9 @@ func briefOf(d manifest.Digest) digestPrefix { return digestPrefix(binary.BigEnd
 func NewStore(s *blob.Store, dropped *Dropped) *Store {
 	return &Store{Store: s, Dropped: dropped, opened: time.Now(), touched: map[digestPrefix]uint32{}}
 }
+
+// Full reports whether the disk was short of space at the last cleanup, and no old version could be dropped for that.
+func (b *Store) Full() bool { return b.full.Load() }
 
 func (b *Store) Touch(d manifest.Digest) {
 	b.mu.Lock()

@@ -5,6 +5,7 @@
 //	peers.json    addresses of the members, a cache of package peers
 //	notified.json which findings were sent to the receiver of notifications
 //	seen.json     the last known state of the other members (SeenFile)
+//	upkeep.json   when a command without a daemon has cleaned up last
 //	drained       makes the daemon start drained; the Ansible role creates it
 //	lock          locked by the process that uses the directory
 //	spare         room on the disk for writing node.json when the disk is full

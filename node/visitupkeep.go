@@ -1,0 +1,61 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/node/datadir"
+)
+
+// This file has the work that a daemon does now and then, for a node that only runs commands.
+// docs/design/commands.md lists each task of the daemon, and whether such a run does it.
+
+// cleanupDue is the time after which a run cleans up again. A daemon does that as often.
+const cleanupDue = time.Hour
+
+// upkeepFile is upkeep.json.
+type upkeepFile struct {
+	CleanedUp time.Time `json:"cleaned_up"`
+}
+
+// withUpkeep runs a command that may change the node. It makes room on the disk meanwhile, and afterwards does what is due.
+// The upkeep also follows a command that has failed, because a node whose runs keep failing must not fill its disk.
+// A failure of the upkeep is only logged, and the next run tries again.
+func (n *Node) withUpkeep(ctx context.Context, command func() error) error {
+	cleanup := n.cleanup()
+	stopMakingRoom := periodic.InBackground(ctx, func(ctx context.Context) { _ = cleanup.Run(ctx) }) // it never fails
+	result := command()
+	stopMakingRoom()
+	if ctx.Err() != nil || !n.log.CaughtUp() {
+		return result
+	}
+
+	if err := n.renewer.RenewIfDue(ctx); err != nil {
+		n.logger.Warn("this node's certificates could not be brought up to date", "err", err)
+	}
+	if err := n.ifCleanupIsDue(ctx, cleanup.Once); err != nil {
+		n.logger.Warn("cannot save the time of the cleanup", "err", err)
+	}
+	if err := n.log.Compact(); err != nil {
+		n.logger.Warn("cannot compact the log now", "err", err)
+	}
+	return result
+}
+
+// ifCleanupIsDue runs the cleanup and records that. The first run only records its time, so a single resync after an outage is not slowed.
+func (n *Node) ifCleanupIsDue(ctx context.Context, cleanup func(context.Context)) error {
+	path := n.dir.Path("upkeep.json")
+	var last upkeepFile
+	if datadir.ReadJSON(path, &last) == nil {
+		if time.Since(last.CleanedUp).Abs() < cleanupDue { // a time in the future comes from a wrong clock
+			return nil
+		}
+		cleanup(ctx)
+	}
+
+	if ctx.Err() != nil {
+		return nil
+	}
+	return datadir.WriteJSON(path, upkeepFile{CleanedUp: time.Now()})
+}
