@@ -39,6 +39,9 @@ type scan struct {
 	buffer  []byte // of the last file that was read
 }
 
+// fileClockTick is the longest time for which the kernel gives files the same ctime.
+const fileClockTick = 12 * time.Millisecond
+
 // maxBuffered is the size up to which a file is read only once.
 const maxBuffered = 1 << 20
 
@@ -153,7 +156,7 @@ func (s *scan) file(p manifest.Path) error {
 	}
 	defer f.Close()
 
-	st := f.Opened()
+	st, opened := f.Opened(), time.Now()
 	if s.isUnchanged(p, st) {
 		return nil
 	}
@@ -162,6 +165,9 @@ func (s *scan) file(p manifest.Path) error {
 		return err
 	}
 	v := deployer.Version{Digest: digest.String(), Name: name, MTime: st.MTime, CTime: st.CTime, Inode: st.Ino, Since: changedAt(st)}
+	if opened.Sub(time.Unix(0, st.CTime)).Abs() < fileClockTick {
+		v.CTime = 0 // a further write may get the same times, so the next look reads the file again
+	}
 	s.changes = append(s.changes, deployer.Change{Path: p, Version: v})
 	return nil
 }
