@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -252,4 +254,23 @@ func TestHeldTreeDoesNotFillDirectoryOfStoppedNode(t *testing.T) {
 	n.must("hold", "--end", "server")
 	awaitFiles(t, map[string]string{"a.xml": "new"}, n.tree)
 	n.move(mate.tree)
+}
+
+func TestMoveFailsForAnUnhealthyGatewayAndNotForAStoppedOne(t *testing.T) {
+	t.Parallel()
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusInternalServerError)
+	}))
+	defer gateway.Close()
+
+	c := newCluster(t, 1)
+	n := c.nodes[0]
+	write(t, n.tree, "a.xml", "a")
+	n.hooks(fmt.Sprintf(`{health: %q, timeout: 2s}`, gateway.URL))
+	requireAnswer(t, n.ask("move", filepath.Join(c.dir, "first")), 1, "health")
+
+	gateway.Close()
+	if res := n.move(filepath.Join(c.dir, "second")); !res.Moved || !res.GatewayStopped {
+		t.Errorf("the move beside a stopped gateway: %+v", res)
+	}
 }
