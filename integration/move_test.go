@@ -266,7 +266,7 @@ func TestMoveFailsForAnUnhealthyGatewayAndNotForAStoppedOne(t *testing.T) {
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	write(t, n.tree, "a.xml", "a")
-	n.hooks(fmt.Sprintf(`{health: %q, timeout: 2s}`, gateway.URL))
+	n.hooks(fmt.Sprintf(`{health: %q, health_within: 1s}`, gateway.URL))
 	requireAnswer(t, n.ask("move", filepath.Join(c.dir, "first")), 1, "health")
 
 	gateway.Close()
