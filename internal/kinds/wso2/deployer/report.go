@@ -87,7 +87,7 @@ func (l *Ledger) Report(committed func(manifest.Path) Committed) (r artifact.Rep
 		r.Saving = earlier(r.Saving, s.Noticed)
 	}
 	for _, lost := range l.Losses {
-		r.Add(lost.item())
+		r.Add(l.itemOfLoss(lost))
 	}
 	for p, f := range l.Files {
 		it := l.itemOf(p, f, committed)

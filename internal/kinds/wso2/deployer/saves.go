@@ -38,11 +38,12 @@ type loss struct {
 // lossTime is how long a loss is reported if the artifact does not change again.
 const lossTime = time.Hour
 
-func (lost *loss) item() artifact.Item {
-	return artifact.Item{
-		Path: string(lost.Path), State: artifact.Lost, Why: lost.Why,
-		Advice: "Save it again in the Publisher. To do without that change, touch the file on this gateway.",
+func (l *Ledger) itemOfLoss(lost *loss) artifact.Item {
+	it := artifact.Item{Path: string(lost.Path), State: artifact.Lost, Why: lost.Why, Advice: "Save it again in the Publisher."}
+	if !l.VersionOf(lost.Path).Gone() { // otherwise a touch would make an empty file
+		it.Advice += " To do without that change, touch the file on this gateway."
 	}
+	return it
 }
 
 // explains reports whether a write at some time may be that of a save, which may be nil.

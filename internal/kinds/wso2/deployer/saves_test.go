@@ -72,6 +72,13 @@ func TestASaveThatIsNeverWrittenIsLost(t *testing.T) {
 		}
 		s.pass(11 * time.Second)
 		s.wantLost("api/a", "api/new_v1")
+
+		for _, lost := range s.ledger.Losses {
+			advice := s.ledger.itemOfLoss(lost).Advice
+			if hasFile := lost.Path == pathOf("api/a"); strings.Contains(advice, "touch") != hasFile {
+				t.Errorf("the advice for %s is %q", lost.Path, advice)
+			}
+		}
 	}
 }
 
