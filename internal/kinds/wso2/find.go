@@ -108,7 +108,7 @@ func readFacts(m system.Machine, home string) (facts, error) {
 		return facts{}, fmt.Errorf("%s has no %s: %s", home, carbon.ServerDir, hint)
 	}
 
-	f.version = carbon.VersionOf(home).Number
+	f.version = carbon.VersionOf(home)
 	f.settings = f.product.SettingsIn(home)
 	f.startScript = system.ContentOf(filepath.Join(home, "bin", f.product.Script))
 	f.owner = system.OwnerOf(server)

@@ -34,12 +34,6 @@ func ConfDir(home string) string {
 	return "repository/conf"
 }
 
-// Version is what a directory says about the product in it.
-type Version struct {
-	Number string // like 2.6.0; empty if it is unknown
-	Text   string // of the files that name the product
-}
-
 const number = `(\d{1,9}\.\d{1,9}\.\d{1,9})`
 
 var (
@@ -73,18 +67,17 @@ func firstGroup(pattern *regexp.Regexp, text string) string {
 	return ""
 }
 
-// VersionOf returns the version of the product in a directory. That is StatedVersion, or else the best guess.
-func VersionOf(home string) Version {
-	v := Version{Text: read(home, VersionFile) + "\n" + read(home, updatesFile)}
-	v.Number = numberInText.FindString(v.Text)
-	if v.Number == "" {
+// VersionOf returns the version of the product in a directory, like 2.6.0. That is StatedVersion, or else the best guess, or "".
+func VersionOf(home string) string {
+	version := numberInText.FindString(read(home, VersionFile) + "\n" + read(home, updatesFile))
+	if version == "" {
 		settings := xmlComment.ReplaceAllString(read(home, ConfDir(home)+"/carbon.xml"), "")
-		v.Number = firstGroup(numberInXML, settings)
+		version = firstGroup(numberInXML, settings)
 	}
-	if v.Number == "" {
-		v.Number = numberInText.FindString(archiveName.FindString(filepath.Base(home)))
+	if version == "" {
+		version = numberInText.FindString(archiveName.FindString(filepath.Base(home)))
 	}
-	return v
+	return version
 }
 
 // ProductOf returns the row of the product in a directory. For a product without a row it returns one without a name.
@@ -95,7 +88,7 @@ func ProductOf(home string) Product {
 	if name == "" && archive == "" {
 		archive = firstGroup(archiveName, filepath.Base(home))
 	}
-	majorText, _, _ := strings.Cut(VersionOf(home).Number, ".")
+	majorText, _, _ := strings.Cut(VersionOf(home), ".")
 	major, _ := strconv.Atoi(majorText) // an unknown version counts as an early one
 
 	// The best evidence comes first.

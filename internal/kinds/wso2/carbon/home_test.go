@@ -18,8 +18,8 @@ func TestVersionOf(t *testing.T) {
 	} {
 		dir := kindtest.Install(t, map[string]string{"wso2am-3.0.0/" + c.file: c.text})
 		home := dir + "/wso2am-3.0.0"
-		if got := VersionOf(home); got.Number != c.want || (StatedVersion(home) != c.want) != c.guessed {
-			t.Errorf("%s with %q: %+v", c.file, c.text, got)
+		if got := VersionOf(home); got != c.want || (StatedVersion(home) != c.want) != c.guessed {
+			t.Errorf("%s with %q: %q", c.file, c.text, got)
 		}
 	}
 }

@@ -19,9 +19,6 @@ type Timers struct {
 // StockTimers are those of a product whose settings name none.
 var StockTimers = Timers{Write: 5 * time.Second, Poll: 15 * time.Second, Pause: 2 * time.Second, HotDeployment: true}
 
-// TimersOf returns the timers in the settings of the product in a directory. The product reads them only when it starts.
-func TimersOf(home string) Timers { return ProductOf(home).SettingsIn(home).Timers() }
-
 // Settings are those of one installation. A product with a deployment.toml renders its XML files at each start,
 // so a value in that file comes first.
 type Settings struct {
@@ -39,7 +36,7 @@ func (p Product) SettingsIn(home string) Settings {
 	}
 }
 
-// Timers returns the timers. deployment.toml has no keys of their own for them.
+// Timers returns the timers, which the product reads only when it starts. deployment.toml has no keys of their own for them.
 func (s Settings) Timers() Timers {
 	t := StockTimers
 	if n, ok := firstNumber(s.carbon["MediationConfig/WorkerInterval"]); ok && n > 0 {

@@ -33,7 +33,7 @@ func TestProductOf(t *testing.T) {
 	}
 }
 
-func TestTimersOf(t *testing.T) {
+func TestTimers(t *testing.T) {
 	const (
 		manager = "WSO2 API Manager v2.6.0"
 		micro   = "WSO2 Micro Integrator v4.6.0"
@@ -74,7 +74,8 @@ func TestTimersOf(t *testing.T) {
 			VersionFile: micro, "conf/axis2/axis2.xml": coldXML, "conf/deployment.toml": "[server]\nhot_deployment = \"$env{HOT}\"\n",
 		}, cold},
 	} {
-		if got := TimersOf(kindtest.Install(t, c.files)); got != c.want {
+		home := kindtest.Install(t, c.files)
+		if got := ProductOf(home).SettingsIn(home).Timers(); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}

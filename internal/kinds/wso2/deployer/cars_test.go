@@ -89,8 +89,9 @@ func TestTheRefusalsOfCappDeployer(t *testing.T) {
 	for message, want := range map[string]string{
 		"Error occurred while deploying the Carbon application: a.car. Reverting successfully deployed artifacts in the CApp. " +
 			"org.apache.axis2.deployment.DeploymentException: no data source": "no data source",
-		"Error while deploying carbon application " + dir + "a.car org.wso2.micro.core.util.CarbonException: no artifacts.xml": "no artifacts.xml",
-		"No artifacts found to be deployed in this server. Ignoring Carbon Application : a.car":                                "No artifacts found",
+		"Error while deploying carbon application " + dir + "a.car " +
+			"org.wso2.micro.core.util.CarbonException: no artifacts.xml": "no artifacts.xml",
+		"No artifacts found to be deployed in this server. Ignoring Carbon Application : a.car": "No artifacts found",
 		"Some dependencies were not satisfied in cApp:a.carCheck whether all dependent artifacts are included in cApp file: " +
 			dir + "a.car": "Some dependencies",
 	} {

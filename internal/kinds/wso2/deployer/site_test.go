@@ -67,7 +67,9 @@ func runningWith(t *testing.T, settings apim.Settings, files ...string) *site {
 func (s *site) restart(version string) { s.restartWith(apim.Stock(version)) }
 
 func (s *site) restartWith(settings apim.Settings) {
-	s.ledger.Timers = carbon.Timers{Write: settings.Write, Poll: settings.Poll, Pause: settings.Pause, HotDeployment: !settings.NoHotDeployment}
+	s.ledger.Timers = carbon.Timers{
+		Write: settings.Write, Poll: settings.Poll, Pause: settings.Pause, HotDeployment: !settings.NoHotDeployment,
+	}
 	if settings.Micro {
 		s.ledger.Dialect = carbon.MicroIntegratorLog
 	}
