@@ -201,7 +201,8 @@ func (r Resync) converge(ctx context.Context, set *trees.Set, notes *pb.Summary)
 // obstacle returns the first reason why a tree will not get the newest revision, or nil.
 func (r Resync) obstacle(ctx context.Context) *pb.Obstacle {
 	for _, t := range r.Trees {
-		if o := cmp.Or(fullDiskObstacle(ctx, r.blobs, t), settleObstacle(ctx, r.Log, r.links, t), followObstacle(ctx, r.Log, r.links, t)); o != nil {
+		o := cmp.Or(fullDiskObstacle(ctx, r.blobs, t), settleObstacle(ctx, r.Log, r.links, t), followObstacle(ctx, r.Log, r.links, t))
+		if o != nil {
 			o.Why = fmt.Sprintf("tree %s: %s", t.Config.Name, o.GetWhy())
 			return o
 		}
