@@ -12,6 +12,7 @@ import (
 
 // Followed is a tree of a Polling gateway, as an artifact.Follower needs it.
 type Followed struct {
+	Name   string
 	Self   string   // this node's id
 	Paths  []string // under which the gateway may know the tree's directory
 	Ignore *manifest.Ignore

@@ -34,6 +34,9 @@ func (Gateway) Follow(t kind.Followed) artifact.Follower {
 			return newFollower(t, home, filepath.Clean(dir))
 		}
 	}
+	if t.Name == carbon.UserStoresTree { // `up` has named the folder to which a link leads
+		return artifact.Delay{Time: t.Delay, Why: "the gateway's log does not tell about user stores"}
+	}
 	return artifact.Delay{
 		Time:   t.Delay,
 		Why:    "the path of the tree does not lead through the product's directory, where its log is",
@@ -136,9 +139,19 @@ func (f *follower) hasNoLog() bool {
 	return f.settings.product.Log == carbon.NoLog || f.log.err != nil && f.ledger.Heard.IsZero()
 }
 
+// readLog reads the new lines. Of a product whose log tells nothing about its files, only a shutdown counts.
 func (f *follower) readLog() {
-	if f.settings.product.Log != carbon.NoLog {
-		f.log.read()
+	f.log.read()
+	if f.settings.product.Log == carbon.NoLog && f.log.err == nil {
+		f.log.take()
+		f.unsaved = true
+		f.saveIfDue()
+	}
+}
+
+func (f *follower) saveIfDue() {
+	if f.facts.Now.Sub(f.saved).Abs() >= saveInterval(len(f.ledger.Files)) {
+		f.save()
 	}
 }
 
@@ -157,9 +170,7 @@ func (f *follower) look(facts artifact.Facts) artifact.Report {
 		f.ledger.Heard = facts.Now
 	}
 
-	if facts.Now.Sub(f.saved).Abs() >= saveInterval(len(f.ledger.Files)) {
-		f.save()
-	}
+	f.saveIfDue()
 	return f.withSilence(f.report)
 }
 

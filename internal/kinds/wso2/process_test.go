@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/kinds/kind"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
 )
 
@@ -54,5 +56,34 @@ func TestAStoppedGatewayRunsNothing(t *testing.T) {
 			i.start()
 			i.want(f, 0, artifact.Runs)
 		})
+	}
+}
+
+func TestAShutdownCountsForAProductWhoseLogNamesNoFile(t *testing.T) {
+	i := newInstallation(t)
+	i.write(carbon.VersionFile, "WSO2 Identity Server v7.1.0", 0)
+	i.start()
+	f := Gateway{}.Follow(i.tree)
+	look := func() artifact.Report { return f.Look(artifact.Facts{Now: time.Now()}) }
+	if r := look(); !r.Halted.IsZero() || r.Runs != 0 {
+		t.Errorf("after the start: %+v", r)
+	}
+
+	i.log(record("CarbonServerManager", "Shutdown hook triggered...."))
+	if r := look(); r.Halted.IsZero() {
+		t.Errorf("after the shutdown: %+v", r)
+	}
+	i.start()
+	if r := look(); !r.Halted.IsZero() {
+		t.Errorf("after the next start: %+v", r)
+	}
+}
+
+func TestALinkedFolderOfUserStoresNeedsNoOtherPath(t *testing.T) {
+	for name, wantsRemedy := range map[string]bool{carbon.UserStoresTree: false, "server": true} {
+		f := Gateway{}.Follow(kind.Followed{Name: name, Paths: []string{t.TempDir()}})
+		if r := f.Look(artifact.Facts{Now: time.Now()}); r.Silent == "" || (r.Remedy != "") != wantsRemedy {
+			t.Errorf("tree %s: %+v", name, r.Summary)
+		}
 	}
 }

@@ -41,7 +41,7 @@ func (p *parts) follower(t config.Tree, hookPath string, ignore *manifest.Ignore
 	follower := gateway.Follow(kind.Followed{
 		Self: string(p.node.File.Node), Paths: []string{t.Link, hookPath, t.Path}, Ignore: ignore, Delay: t.Hooks.HealthAfter.Std(),
 		Use: root.use, Load: p.files.Artifacts, Save: p.files.SaveArtifacts, Logger: p.owner.logger,
-		Mates: func() []*artifact.Summary { return p.mates(t.Name) }, Proc: p.node.Host.Proc(),
+		Mates: func() []*artifact.Summary { return p.mates(t.Name) }, Proc: p.node.Host.Proc(), Name: t.Name,
 	})
 	_, onlyWaits := follower.(artifact.Delay)
 	usesDelay := t.Hooks.Apply == "" && t.Hooks.Health != "" && t.Hooks.HealthAfter > 0
