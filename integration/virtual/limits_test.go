@@ -81,7 +81,7 @@ func (o *oracle) outgrown(since time.Time) bool {
 	return o.facts[pair] && (o.facts[rebuilt] || o.facts[restoredLog]) && slices.ContainsFunc(o.troubled(never, grown), away)
 }
 
-// excusesOverlap does not accept the restored voter of a pair, because only one of its two logs has a leader at a time.
+// excusesOverlap does not accept the restored voter of a pair, because the leader waits for the holders of the other log.
 func (o *oracle) excusesOverlap(taker, holder *vcluster.Node) bool {
 	now := time.Now()
 	hasOwnCluster := func(n *vcluster.Node) bool { return o.forkOf(n, now) != limitPairFork && o.excusesFork(n, now) }

@@ -249,6 +249,7 @@ func (l *Loop) setAncestor(w *work, a *Ancestor) {
 	if a == nil {
 		l.anc.Delete(w.path)
 		l.volumes.drop(w.path)
+		l.unconfirmed.differed.drop(w.path)
 		for _, k := range w.news.chain {
 			if k.entry.Absent() {
 				rev = k.revision

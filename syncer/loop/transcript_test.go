@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -97,6 +98,9 @@ func play(t *testing.T, script string) string {
 			disk := p.loop.Placement()
 			fmt.Fprintf(&out, "> changing %v, held %d, pending %d\n", disk.Changing, disk.HeldPaths, p.loop.Status().Unsettled)
 			continue
+		case "lost-deletions": // among the steps that are under way
+			fmt.Fprintf(&out, "> %v\n", p.lostDeletions())
+			continue
 		case "waits":
 			fmt.Fprintf(&out, "> for %d\n", p.loop.Unsettled(p.mark))
 			continue
@@ -117,6 +121,16 @@ func play(t *testing.T, script string) string {
 		t.Error(p.loop.InvalidTransition())
 	}
 	return out.String()
+}
+
+func (p *player) lostDeletions() (paths []manifest.Path) {
+	for path, step := range p.steps {
+		if step.UndoesDeletion {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return paths
 }
 
 func (p *player) entry(text string) manifest.Entry {
@@ -264,6 +278,8 @@ func (p *player) parse(f []string) Event {
 		return Tick{}
 	case "gateway-runs":
 		return GatewayState{}
+	case "phase": // unread | alone | confirmed
+		return LogPhase{Unread: f[1] == "unread", Alone: f[1] == "alone", Revision: p.view.Revision}
 	case "recheck":
 		return Recheck{}
 	case "ignored":

@@ -70,9 +70,11 @@ func (u *unconfirmed) forgetAllFound() {
 }
 
 // wasDeleted reports whether a file that the records do not know has been seen at a path, and is gone.
+// A file that this node has committed while it leads alone is another one.
 func (u *unconfirmed) wasDeleted(p manifest.Path, s sides) bool {
 	wasSeen := !u.found[p].Absent() || u.differed.has(p)
-	return wasSeen && s.disk.Absent() && s.ancestor.Entry.Absent()
+	isNewCommit := u.phase.Alone && s.committed.Revision > u.phase.Revision
+	return wasSeen && !isNewCommit && s.disk.Absent() && s.ancestor.Entry.Absent()
 }
 
 // reviewKept decides the waiting paths again, because the phase or the view has changed.
