@@ -1,6 +1,9 @@
 package loop
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/gatesync/gatesync/internal/policy/oldfiles"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
@@ -54,7 +57,8 @@ func (l *Loop) endInquiry(verdict oldfiles.Verdict) {
 		}
 	}
 
-	for p, found := range q.findings {
+	for _, p := range slices.Sorted(maps.Keys(q.findings)) {
+		found := q.findings[p]
 		// A new edit after the start of the daemon is no part of what it has found.
 		w := l.works.get(p)
 		editedSince := q.phase == daemonStarted && w != nil && w.evidence.here && !l.looksOld(w, found)
@@ -62,7 +66,7 @@ func (l *Loop) endInquiry(verdict oldfiles.Verdict) {
 			judge(p, found.Is)
 		}
 	}
-	for p := range q.dirs {
+	for _, p := range q.dirs.sorted() {
 		if w := l.works.get(p); w != nil && w.obs.Result != 0 {
 			judge(p, w.obs.Entry)
 		}
