@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/fsuser"
@@ -42,6 +43,11 @@ func CheckRoots(cfg config.Config) (missing, clusters []string, err error) {
 		gate := vfs.NewGate(t.Path) // it may lie on a mount that hangs
 		info, err := vfs.Pass(gate, "stat", func() (os.FileInfo, error) { return fsuser.Stat(t.Path) }, nil)
 		if errors.Is(err, fs.ErrNotExist) {
+			if link, target := brokenLinkTo(t.Path); link != "" {
+				reason := fmt.Sprintf("cannot be made, because the link %s leads to %s, which does not exist: "+
+					"mount or make that directory, or remove the link", link, target)
+				return nil, nil, &RootError{t.Name, t.Path, reason}
+			}
 			missing = append(missing, t.Path)
 			continue
 		}
@@ -60,6 +66,19 @@ func CheckRoots(cfg config.Config) (missing, clusters []string, err error) {
 		}
 	}
 	return missing, clusters, nil
+}
+
+// brokenLinkTo returns the link on the way to a missing directory that leads nowhere, or "".
+func brokenLinkTo(dir string) (link, target string) {
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := fsuser.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		if target, err := os.Readlink(dir); err == nil {
+			return dir, target
+		}
+	}
+	return "", ""
 }
 
 // markedFor reads which cluster a directory belongs to, "" if none.
