@@ -17,6 +17,9 @@ func TestUndeployOldVersionsIsWarnedOf(t *testing.T) {
 		`undeployOldVersions="false"`:                   false,
 		`undeployOldVersions="true" autoDeploy="false"`: false,
 		``: false,
+
+		`/><Host name="second" undeployOldVersions="true"`:                 true,
+		`/><Host name="second" undeployOldVersions="true" appBase="other"`: false,
 	} {
 		base := kindtest.Install(t, map[string]string{
 			"conf/server.xml":          "<Server><Service><Engine><Host " + attributes + "/></Engine></Service></Server>",

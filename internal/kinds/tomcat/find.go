@@ -136,10 +136,10 @@ func plan(f facts, o kind.Options) kind.Plan {
 	if ignored, err := regexp.MatchString("^(?:"+f.conf.host.DeployIgnore+")$", string(manifest.MarkerDir)); err == nil && !ignored {
 		p.Warn(`Tomcat would deploy the directory .gatesync as an application: set deployIgnore="\.gatesync" on the Host in %s`, file)
 	}
-	for _, advice := range adviceAbout(f.conf.host, file) {
+	for _, advice := range adviceAbout(p.Trees[0].Path, f.conf.hosts, f.base) {
 		p.Warn("%s: %s", advice.What, advice.Remedy)
 	}
-	if f.conf.others > 0 {
+	if len(f.conf.hosts) > 1 {
 		p.Note("only the appBase of the Host %s is replicated; add those of other hosts with --tree", f.conf.host.Name)
 	}
 	return p

@@ -26,9 +26,9 @@ type virtualHost struct {
 
 // serverConf is what the plan needs of server.xml.
 type serverConf struct {
-	host   virtualHost // the default one
-	others int         // how many other hosts there are
-	urls   []string
+	host  virtualHost // the default one
+	hosts []virtualHost
+	urls  []string
 }
 
 // parse reads server.xml. properties has the values of its ${variables}.
@@ -63,9 +63,12 @@ func parse(serverXML []byte, properties map[string]string) (conf serverConf, err
 	}
 	service := server.Services[0]
 	hosts := service.Engine.Hosts
+	for i, h := range hosts {
+		hosts[i].AppBase = expand(cmp.Or(h.AppBase, "webapps"))
+		hosts[i].UndeployOld = expand(h.UndeployOld)
+	}
+	conf.hosts = hosts
 	conf.host = hosts[max(0, slices.IndexFunc(hosts, func(h virtualHost) bool { return h.Name == service.Engine.DefaultHost }))]
-	conf.host.AppBase, conf.others = expand(cmp.Or(conf.host.AppBase, "webapps")), len(hosts)-1
-	conf.host.UndeployOld = expand(conf.host.UndeployOld)
 	if strings.Contains(conf.host.AppBase, "${") {
 		return conf, fmt.Errorf("the appBase %s has a variable that catalina.properties lacks: name the directory with --tree",
 			conf.host.AppBase)
