@@ -37,6 +37,22 @@ func TestMicroIntegratorConfirmsAndRefusesCARs(t *testing.T) {
 	s.want("b.car", artifact.Runs, 0)
 }
 
+// An operator touches a refused CAR after removing the cause, so the old refusal is no answer.
+func TestATouchedCARAwaitsANewAnswer(t *testing.T) {
+	for _, settings := range []apim.Settings{micro(), apim.Stock("2.6.0")} {
+		s := runningWith(t, settings, capp)
+		s.place(apim.Missing, capp)
+		s.pass(time.Minute)
+		s.want(capp, artifact.Refused, 0)
+
+		s.set(pathOf(capp), s.content[pathOf(capp)], true)
+		s.pass(tick)
+		s.want(capp, artifact.Pending, 0)
+		s.pass(time.Minute)
+		s.want(capp, artifact.Refused, 0, "com.example.Missing")
+	}
+}
+
 func TestASlowCARIsWaitedFor(t *testing.T) {
 	s := runningWith(t, micro(), "a.car")
 	s.place(apim.Slow+apim.Missing, "a.car")

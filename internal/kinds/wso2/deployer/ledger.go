@@ -306,7 +306,9 @@ func (l *Ledger) change(c Change) {
 	case f.Refusal != nil && !f.Refusal.Restored:
 		aboutOtherVersion := f.Refusal.Digest == ""
 		successIsSilent := l.tenantOf(c.Path).Spoke.IsZero() // so only a new error can keep the refusal
-		if aboutOtherVersion || successIsSilent {
+		isTouchedCAR := l.Layout.KindOf(c.Path) == CARs && c.MTime != was.MTime && !isOffer
+		isTriedAgain := isTouchedCAR && l.Timers.HotDeployment && !f.Refusal.Blameless
+		if aboutOtherVersion || successIsSilent || isTriedAgain {
 			f.Refusal = nil
 			f.Noticed = l.in.Now
 			l.await(f)
