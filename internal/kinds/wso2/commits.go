@@ -8,6 +8,7 @@ import (
 	"github.com/gatesync/gatesync/internal/kinds/wso2/deployer"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // maxRecent is how many deletions, and how many changes of other files, are remembered.
@@ -25,6 +26,7 @@ type recentCommits struct {
 type otherChange struct {
 	revision manifest.Revision
 	found    time.Time
+	written  time.Time // on this disk; zero for a deleted file, and while the gateway polls
 }
 
 func (c *recentCommits) note(f artifact.Facts, ignore *manifest.Ignore, layout deployer.Layout, delay time.Duration) {
@@ -40,7 +42,7 @@ func (c *recentCommits) note(f artifact.Facts, ignore *manifest.Ignore, layout d
 			case !isOther && !change.New.Absent():
 			case !change.New.IsLeaf() && !change.Old.Entry.IsLeaf(), ignore.Match(change.Path, false):
 			case isOther:
-				c.others = remember(c.others, change.Path, otherChange{commit.Revision, f.Now})
+				c.others = remember(c.others, change.Path, otherChange{revision: commit.Revision, found: f.Now})
 				otherChanged = true
 			default:
 				c.deleted = remember(c.deleted, change.Path, commit.Revision)
@@ -54,6 +56,18 @@ func (c *recentCommits) note(f artifact.Facts, ignore *manifest.Ignore, layout d
 		c.delayed = append(c.delayed, f.Now)
 	}
 	c.delayed = slices.DeleteFunc(c.delayed, func(at time.Time) bool { return f.Now.Sub(at).Abs() >= delay })
+}
+
+// dateOthers asks the disk when the other files have changed.
+// That may be long before their commit, as with the files that were there before `up`.
+func (c *recentCommits) dateOthers(root vfs.FS) {
+	for p, other := range c.others {
+		other.written = time.Time{}
+		if st, err := root.Lstat(p); err == nil {
+			other.written = changedAt(st)
+		}
+		c.others[p] = other
+	}
 }
 
 // remember adds to a map, which begins anew when it is full.
@@ -95,7 +109,7 @@ func (c *recentCommits) addOthers(r *artifact.Report, view manifest.View, ledger
 			continue
 		}
 		it := artifact.Item{Path: string(p), State: artifact.Unconfirmed, Revision: change.revision, Why: why}
-		if !ledger.Timers.HotDeployment && change.found.After(ledger.Started()) {
+		if !ledger.Timers.HotDeployment && cmp.Or(change.written, change.found).After(ledger.Started()) {
 			it = it.UntilRestart()
 		}
 		r.Items = append(r.Items, it)

@@ -111,6 +111,12 @@ func (f *follower) Look(facts artifact.Facts) artifact.Report {
 	f.facts = facts
 	f.readSettings()
 	f.commits.note(facts, f.tree.Ignore, f.layout, f.ledger.Delay)
+	if !f.ledger.Timers.HotDeployment && (facts.Changed || len(facts.Commits) > 0) {
+		_ = f.tree.Use(func(root vfs.FS) error { // the step reports a tree that cannot be read
+			f.commits.dateOthers(root)
+			return nil
+		})
+	}
 	f.scanned = f.scanned && !facts.Anywhere
 	if facts.Changed {
 		f.changed = facts.Now

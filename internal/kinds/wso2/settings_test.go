@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // write gives a file of the product a text and an age.
@@ -85,4 +87,31 @@ func TestTheLogIsNotBlamedForTheProductOrItsSettings(t *testing.T) {
 			t.Errorf("%s: %+v", version, report.Summary)
 		}
 	}
+}
+
+func TestOnlyAFileWrittenAfterTheStartNeedsARestart(t *testing.T) {
+	const file = "synapse-configs/default/registry.xml"
+	i := newInstallation(t)
+	i.write(carbon.VersionFile, "WSO2 Micro Integrator v4.6.0", time.Hour)
+	i.write("conf/deployment.toml", "[server]\nhot_deployment = false\n", time.Hour)
+	i.write(carbon.ServerDir+"/"+file, "<registry/>", time.Hour)
+	time.Sleep(2 * fileClockTick)
+	i.start()
+	time.Sleep(2 * fileClockTick)
+
+	f := Gateway{}.Follow(i.tree)
+	want := func(state artifact.State, commits ...manifest.Commit) {
+		t.Helper()
+		items := f.Look(artifact.Facts{Now: time.Now(), Changed: true, Commits: commits}).Items
+		if !slices.ContainsFunc(items, func(it artifact.Item) bool { return it.Path == file && it.State == state }) {
+			t.Errorf("%v, want %s", items, state)
+		}
+	}
+
+	added := manifest.Committed{Path: file, New: manifest.Entry{Kind: manifest.File}}
+	want(artifact.Unconfirmed, manifest.Commit{Revision: 1, Changes: []manifest.Committed{added}})
+	i.write(carbon.ServerDir+"/"+file, "<registry></registry>", time.Hour)
+	want(artifact.NeedsRestart)
+	i.check(os.Remove(filepath.Join(i.home, carbon.ServerDir, file)))
+	want(artifact.NeedsRestart)
 }
