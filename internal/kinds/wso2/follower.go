@@ -60,6 +60,9 @@ type follower struct {
 	states   artifact.Report // of the ledger alone
 	report   artifact.Report // of the last look, without its reason for silence
 
+	// logIsLater is set if the log was read after the ledger had found its newest file. It then has the line before each write.
+	logIsLater bool
+
 	scanned bool      // the ledger has all files, except for the paths that the next look names
 	atRest  bool      // the report is current, and time alone does not change it
 	allRun  bool      // the ledger rests, has no item, and has had no news since states was made
@@ -148,6 +151,7 @@ func (f *follower) hasNoLog() bool {
 // readLog reads the new lines. Of a product whose log tells nothing about its files, only a shutdown counts.
 func (f *follower) readLog() {
 	f.log.read()
+	f.logIsLater = f.log.err == nil
 	if f.settings.product.Log == carbon.NoLog && f.log.err == nil {
 		f.log.take()
 		f.unsaved = true
@@ -277,6 +281,7 @@ func (f *follower) step(now time.Time, paths []manifest.Path) error {
 			s.changes[i].Received = f.commits.isReceived(f.facts.View, c.Path, f.tree.Self)
 		}
 
+		f.logIsLater = f.logIsLater && len(s.changes) == 0
 		f.allRun = f.allRun && len(s.changes) == 0 && !f.hasNewsOfGateway() && len(f.ledger.Files) == known
 		f.deaf = f.isDeaf()
 		f.process = f.log.process.Started
@@ -314,7 +319,9 @@ func (f *follower) Writer(p manifest.Path, content manifest.Digest) artifact.Wri
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	f.readLog()
+	if isOldNews := f.logIsLater && f.ledger.VersionOf(p).Digest == content.String(); !isOldNews {
+		f.readLog()
+	}
 	if f.log.parser.Has(deployer.Failed, deployer.Restoring, deployer.Added) || f.ledger.ExpectsWrite(p) {
 		// What this step finds belongs to the next look, which may have begun already.
 		_ = f.step(f.facts.Now.Add(1), []manifest.Path{p}) // the next look reports a tree that cannot be read

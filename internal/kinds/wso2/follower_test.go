@@ -249,3 +249,24 @@ func TestANewAPIIsLostOnlyIfItShouldHaveAFile(t *testing.T) {
 		})
 	}
 }
+
+// An import asks for the writer of each file. The log is read for that only if it may have a line about the file's last write.
+func TestTheLogIsReadOnlyForContentThatIsNew(t *testing.T) {
+	i := newInstallation(t)
+	i.start()
+	f := Gateway{}.Follow(i.tree).(*follower)
+	f.Look(artifact.Facts{Now: time.Now()})
+	f.Look(artifact.Facts{Now: time.Now()})
+	known := manifest.DigestOf([]byte(`<api name="a" version="1"/>`))
+	before := f.log.position.Offset
+
+	i.log(record("Other", "a further line"))
+	f.Writer(apiFile, known)
+	if f.log.position.Offset != before {
+		t.Error("the log was read for content that is older than the last read")
+	}
+	f.Writer(apiFile, manifest.DigestOf([]byte("new")))
+	if f.log.position.Offset == before {
+		t.Error("the log was not read for new content")
+	}
+}
