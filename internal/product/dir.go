@@ -66,6 +66,20 @@ func (d Dir) Version() string {
 	return carbon.StatedVersion(d.Home)
 }
 
+// CheckFit returns an error if the installed product would harm the other gateways of the tree, which have some version.
+func (d Dir) CheckFit(clusterVersion string) error {
+	if !d.HasVersions() || clusterVersion == "" {
+		return nil
+	}
+	inside := strings.TrimPrefix(d.root, d.Home+"/")
+	why := carbon.ProductOf(d.Home).WhyUnfitBeside(inside, clusterVersion)
+	if why == "" {
+		return nil
+	}
+	return fmt.Errorf("the cluster's gateways have version %s, so this directory is not used. %s: "+
+		"put the earlier version back, or give the new one a cluster of its own", clusterVersion, why)
+}
+
 // HasLayout reports whether the directories exist without which it is no product.
 func (d Dir) HasLayout() bool {
 	if d.tomcat {

@@ -78,6 +78,9 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		if p.mover.Strayed() { // the records describe the other directory
 			return nil, errStrayed
 		}
+		if err := p.checkFit(t, gate); err != nil {
+			return nil, err
+		}
 
 		opened, err := n.Apart.OpenRoot(t.Name, gate, at.Root, common.RootOptions)
 		if errors.Is(err, fs.ErrNotExist) {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/internal/product"
@@ -45,17 +46,27 @@ func newUpgrade(of *parts, dir product.Dir) *upgrade {
 func (u *upgrade) reported() string { return u.last.Load().Own }
 
 // rules returns the newest rules of the tree.
-func (u *upgrade) rules() *pb.RuleSet {
-	all := u.of.node.Log.Rules()
-	if u.of.node.Newest != nil {
-		_, all = u.of.node.Newest()
+func (p *parts) rules() *pb.RuleSet {
+	all := p.node.Log.Rules()
+	if p.node.Newest != nil {
+		_, all = p.node.Newest()
 	}
-	return rules.Find(all.GetTrees(), u.of.name)
+	return rules.Find(all.GetTrees(), p.name)
+}
+
+// checkFit returns an error if the tree's directory belongs to a product that would harm the other gateways.
+func (p *parts) checkFit(t config.Tree, gate *vfs.Gate) error {
+	dir := product.Of(t.Preset, t.Path)
+	if !dir.HasVersions() {
+		return nil
+	}
+	common := rules.FromProto(p.rules().GetRules()).Value(rules.GatewayVersion)
+	return gate.Do("read", func() error { return dir.CheckFit(common) })
 }
 
 // brought implements loop.Config.OtherVersion.
 func (u *upgrade) brought(p manifest.Path, e manifest.Entry) loop.Guard {
-	set := rules.FromProto(u.rules().GetRules())
+	set := rules.FromProto(u.of.rules().GetRules())
 	own, common := u.syncer.Worktree().Root().ProductVersion(), set.Value(rules.GatewayVersion)
 	if own == "" || common == "" || own == common {
 		return ""
@@ -92,7 +103,7 @@ func (u *upgrade) step(ctx context.Context, gate *vfs.Gate) error {
 	if err != nil {
 		return err
 	}
-	present := u.rules()
+	present := u.of.rules()
 	set := rules.FromProto(present.GetRules())
 	v := product.Versions{Cluster: set.Value(rules.GatewayVersion), Begun: set[rules.UpgradeSince] != nil}
 	v.Others = u.others(v.Cluster)

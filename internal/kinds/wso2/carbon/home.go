@@ -88,8 +88,7 @@ func ProductOf(home string) Product {
 	if name == "" && archive == "" {
 		archive = firstGroup(archiveName, filepath.Base(home))
 	}
-	majorText, _, _ := strings.Cut(VersionOf(home), ".")
-	major, _ := strconv.Atoi(majorText) // an unknown version counts as an early one
+	major := majorOf(VersionOf(home)) // an unknown version counts as an early one
 
 	// The best evidence comes first.
 	for _, fits := range []func(Product) bool{
@@ -107,4 +106,21 @@ func ProductOf(home string) Product {
 	p := unknown
 	p.ConfDir = ConfDir(home)
 	return p
+}
+
+// majorOf returns the first number of a version, or 0.
+func majorOf(version string) int {
+	text, _, _ := strings.Cut(version, ".")
+	major, _ := strconv.Atoi(text)
+	return major
+}
+
+// WhyUnfitBeside returns why this product must not share one of its directories with gateways of an earlier version, or "".
+func (p Product) WhyUnfitBeside(dir, version string) string {
+	isEarlier := majorOf(version) > 0 && majorOf(version) < p.firstMajor
+	row, _ := lists.Find(p.Optional, func(t Tree) bool { return t.Dir == dir })
+	if !isEarlier {
+		return ""
+	}
+	return row.Unfit
 }
