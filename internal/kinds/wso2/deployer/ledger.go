@@ -331,6 +331,9 @@ func (l *Ledger) newContent(f *file, was file) {
 	}
 	stillRaced := was.Raced && f.Since.Sub(was.Since) < readTime // as when a look has found the file half written
 	mayBeReading := mayHaveRead || was.Queued                    // it reads a touched file again, whatever it has answered before
+	if f.Gone() && was.Open.IsZero() && l.tenant(SuperTenant).Starting.IsZero() {
+		mayBeReading = was.Queued // a deletion may be much older than it seems, and a restart alone leaves nothing to read
+	}
 	f.Raced = mayBeReading && was.Name != "" || stillRaced
 	if f.Gone() && mayHaveRead && f.Memory == absent && l.Timers.HotDeployment {
 		f.Memory = perhaps
