@@ -14,12 +14,13 @@ import (
 const (
 	// lockedFile is written only by commands that have taken the lock lockName.
 	lockedFile manifest.Path = "locked"
-	lockName                 = "deploy"
 	// stockFile comes with a newer version of the gateway, which only joiners have.
 	stockFile manifest.Path = "stock"
 	// treeLink leads into another tree.
 	treeLink manifest.Path = "certs"
 )
+
+const lockName = "deploy"
 
 var errUnconnected = errors.New("the other tree is not connected")
 
