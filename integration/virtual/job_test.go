@@ -48,6 +48,11 @@ func inParallel(t *testing.T) {
 
 // runSchedules runs a subtest for each schedule.
 func (j job) runSchedules(t *testing.T) {
+	if _, err := parse(j.script); err != nil {
+		t.Errorf("%s: %v", j.name, err)
+		return
+	}
+
 	for i := range *schedules {
 		schedule := *firstSchedule + i
 		name := j.name
@@ -145,9 +150,13 @@ func (j job) runInOwnProcess(t *testing.T, schedule uint64) result {
 		fmt.Printf("%s", output)
 	}
 
-	var r result
-	if err := json.Unmarshal([]byte(readFile(t, resultFile)), &r); err != nil {
-		t.Fatal(err)
+	r := result{Name: name, Course: "no end", Timeline: "none"}
+	encoded, err := os.ReadFile(resultFile)
+	if err == nil {
+		err = json.Unmarshal(encoded, &r)
+	}
+	if err != nil && !t.Failed() { // otherwise the output says why the process has ended early
+		t.Error(err)
 	}
 	return r
 }

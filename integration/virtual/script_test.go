@@ -56,7 +56,7 @@ func verbsOf(l line) map[string]verb {
 }
 
 func parse(script string) (lines []line, err error) {
-	for i, text := range strings.Split(script, "\n") {
+	for i, text := range strings.Split(strings.TrimPrefix(script, "\uFEFF"), "\n") {
 		if text = strings.TrimSpace(text); text == "" || text[0] == '#' {
 			continue
 		}

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/base/text"
 )
 
 var (
@@ -51,7 +53,7 @@ func scriptJob(t *testing.T, path string) job {
 		name:    strings.TrimSuffix(filepath.Base(path), ".txt"),
 		script:  readFile(t, path),
 		flags:   []string{"-scripts", path},
-		command: "make replay SCRIPT=" + fromRoot,
+		command: "make replay SCRIPT=" + text.Quote(fromRoot),
 		judge:   wantNoViolation,
 	}
 }
