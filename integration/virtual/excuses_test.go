@@ -44,6 +44,7 @@ const (
 	exemptApprovedDeletion excuse = "approved-deletion"
 	exemptOverwritten      excuse = "overwritten"
 	exemptApprovedStock    excuse = "approved-stock"
+	exemptRefused          excuse = "refused"
 	exemptUntried          excuse = "untried"
 	exemptSpoiled          excuse = "spoiled"
 	exemptNotLive          excuse = "not-live"

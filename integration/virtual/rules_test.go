@@ -103,7 +103,8 @@ func (o *oracle) checkInstalled(n *vcluster.Node, files vcluster.Files) {
 	}
 	if serves := n.Gateway.Serves(); serves != nil && o.of(n).had(time.Time{}, reinstalled) {
 		o.reportLack(ruleCurrent, n, o.ledger.where(func(w *write) bool {
-			return w.node == nil && !w.isInDoubt() && !o.ledger.shows(serves, w)
+			isLacking := w.node == nil && !w.isInDoubt() && !o.ledger.shows(serves, w)
+			return isLacking && !o.excuse(exemptRefused, wso2Refuses(files[w.file]))
 		}))
 	}
 }

@@ -337,3 +337,8 @@ func (o *oracle) writtenOver(before, after vcluster.Files, newTimes bool) {
 		}
 	}
 }
+
+// wso2Refuses reports whether some content passes the check, and no gateway can deploy it.
+func wso2Refuses(content string) bool {
+	return strings.Contains(content, apim.Missing) || strings.Contains(content, apim.Invalid)
+}
