@@ -34,6 +34,8 @@ type result struct {
 	Timeline string // its digest
 	Counts   map[string]int
 	Elapsed  time.Duration
+
+	Disturbed bool // see vhost.Disturbed
 }
 
 // resultVariable names the file into which a replaying process writes its result.
@@ -105,7 +107,9 @@ func (j job) runHere(t *testing.T) result {
 	} else if t.Failed() {
 		t.Logf("script:\n%s\ntimeline:\n%s", j.script, timeline)
 	}
-	return result{Name: name, Course: vhost.Course(), Timeline: digestOf(timeline), Counts: o.counts, Elapsed: o.elapsed}
+	return result{
+		Name: name, Course: vhost.Course(), Timeline: digestOf(timeline), Counts: o.counts, Elapsed: o.elapsed, Disturbed: vhost.Disturbed(),
+	}
 }
 
 func digestOf(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
@@ -121,17 +125,33 @@ func keepFile(t *testing.T, name, text string) {
 }
 
 func (j job) replay(t *testing.T, schedule uint64) result {
-	first := j.runInOwnProcess(t, schedule)
+	first := j.runUndisturbed(t, schedule)
 	if !j.twice || t.Failed() {
 		return first
 	}
 
-	second := j.runInOwnProcess(t, schedule)
+	second := j.runUndisturbed(t, schedule)
 	if first.Course != second.Course || first.Timeline != second.Timeline {
 		t.Errorf("the replay is not exact: it took %s to the timeline %s, and then %s to the timeline %s; compare two runs with TRACE=1",
 			first.Course, first.Timeline, second.Course, second.Timeline)
 	}
 	return first
+}
+
+// runUndisturbed repeats a run that has passed on another course than its own. It repeats no failure.
+func (j job) runUndisturbed(t *testing.T, schedule uint64) (r result) {
+	const attempts = 3
+	for range attempts {
+		r = j.runInOwnProcess(t, schedule)
+		if !r.Disturbed || t.Failed() {
+			break
+		}
+	}
+
+	if r.Disturbed {
+		t.Error("a goroutine was woken from outside the virtual cluster, so this run cannot be repeated")
+	}
+	return r
 }
 
 // runInOwnProcess starts this program again, for this subtest alone.

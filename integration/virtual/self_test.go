@@ -132,8 +132,8 @@ func TestSeedGivesOneValidScript(t *testing.T) {
 		}
 		clusters[strings.Join(lines[0].steps[0], " ")] = true
 	}
-	if len(clusters) != 10 {
-		t.Errorf("want five shapes with two kinds of gateway each, got %v", clusters)
+	if len(clusters) != 15 {
+		t.Errorf("want five shapes with three kinds of gateway each, got %v", clusters)
 	}
 }
 
