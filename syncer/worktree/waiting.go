@@ -165,24 +165,34 @@ func (t *Tree) wasWrittenOver(ctx context.Context, root vfs.FS, p manifest.Path,
 	agreed, err := view(t.records, func(tx *sealed.Tx) (loop.Ancestor, error) {
 		return readRecord(tx.Bucket(bucketAncestor), string(p), decodeAncestor)
 	})
-	return err == nil && !t.hasContent(ctx, root, p, agreed.Entry) // `cp -p` gives an edit an older time than the file that it replaces
+	if err != nil {
+		return false
+	}
+	isAgreed, err := t.compareContent(ctx, root, p, agreed.Entry)
+	return err == nil && !isAgreed // `cp -p` gives an edit an older time than the file that it replaces
 }
 
 // hasContent reports whether a path can be read, and has the content of a file or the target of a link.
 func (t *Tree) hasContent(ctx context.Context, root vfs.FS, p manifest.Path, e manifest.Entry) bool {
+	same, err := t.compareContent(ctx, root, p, e)
+	return err == nil && same
+}
+
+// compareContent is hasContent, with an error for a path that cannot be read.
+func (t *Tree) compareContent(ctx context.Context, root vfs.FS, p manifest.Path, e manifest.Entry) (same bool, err error) {
 	st, err := root.Lstat(p)
 	if err != nil || st.Kind != e.Kind {
-		return false
+		return false, err
 	}
 	if e.Kind == manifest.Symlink {
 		target, err := root.Readlink(p)
-		return err == nil && t.sameLink(root, p, target, e)
+		return err == nil && t.sameLink(root, p, target, e), err
 	}
 	f, err := root.OpenFresh(p)
 	if err != nil {
-		return false
+		return false, err
 	}
 	defer f.Close()
 	ref, err := Digester{}.Put(newWatchedReader(ctx, f, st, nil))
-	return err == nil && ref == e.Blob()
+	return ref == e.Blob(), err
 }
