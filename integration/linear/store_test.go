@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -298,7 +299,24 @@ func (s *stores) log() []Commit {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
 	defer cancel()
-	var logs [][]Commit
+	for {
+		logs := s.histories(ctx)
+		shortest := slices.MinFunc(logs, func(a, b []Commit) int { return len(a) - len(b) })
+		for i, l := range logs {
+			if !Same(l[:len(shortest)], shortest) {
+				s.t.Fatalf("%s disagrees with another node on the first %d revisions", s.ids[i], len(shortest))
+			}
+		}
+
+		// A proposal whose client has given up may be committed between two barriers. The next round then has it everywhere.
+		if !slices.ContainsFunc(logs, func(l []Commit) bool { return len(l) > len(shortest) }) {
+			return shortest
+		}
+	}
+}
+
+// histories returns the history of each node, after it has learnt what is committed.
+func (s *stores) histories(ctx context.Context) (logs [][]Commit) {
 	for _, id := range s.ids {
 		store := s.get(id)
 		if store == nil {
@@ -314,12 +332,7 @@ func (s *stores) log() []Commit {
 	for _, id := range s.ids {
 		logs = append(logs, CommitsOf(s.get(id).History("", 0, 0)))
 	}
-	for i, l := range logs {
-		if !Same(l, logs[0]) {
-			s.t.Fatalf("%s and %s disagree on the history", s.ids[i], s.ids[0])
-		}
-	}
-	return logs[0]
+	return logs
 }
 
 // Clients of all nodes propose and read during faults. One order must explain all answers.
