@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 )
 
 // expectTimeout is how long a step waits for a leader.
@@ -93,5 +94,6 @@ func (s *session) compare(files vcluster.Files, pattern, text string) error {
 
 // printed reports whether the last command has printed a text, also across the end of a line.
 func (s *session) printed(text string) bool {
-	return strings.Contains(s.output, text) || strings.Contains(strings.Join(strings.Fields(s.output), " "), text)
+	output := vhost.WithoutCourseName(s.output)
+	return strings.Contains(output, text) || strings.Contains(strings.Join(strings.Fields(output), " "), text)
 }
