@@ -104,7 +104,7 @@ func (o *oracle) checkInstalled(n *vcluster.Node, files vcluster.Files) {
 	if serves := n.Gateway.Serves(); serves != nil && o.of(n).had(time.Time{}, reinstalled) {
 		o.reportLack(ruleCurrent, n, o.ledger.where(func(w *write) bool {
 			isLacking := w.node == nil && !w.isInDoubt() && !o.ledger.shows(serves, w)
-			return isLacking && !o.excuse(exemptRefused, wso2Refuses(files[w.file]))
+			return isLacking && !o.excuse(exemptRefused, slices.ContainsFunc(o.ledger[w.file], (*write).isRefusedByWSO2))
 		}))
 	}
 }

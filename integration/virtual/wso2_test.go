@@ -338,7 +338,7 @@ func (o *oracle) writtenOver(before, after vcluster.Files, newTimes bool) {
 	}
 }
 
-// wso2Refuses reports whether some content passes the check, and no gateway can deploy it.
-func wso2Refuses(content string) bool {
-	return strings.Contains(content, apim.Missing) || strings.Contains(content, apim.Invalid)
+// isRefusedByWSO2 reports whether a write passes the check, and no gateway can deploy it.
+func (w *write) isRefusedByWSO2() bool {
+	return strings.Contains(w.content, apim.Missing) || strings.Contains(w.content, apim.Invalid)
 }
