@@ -49,7 +49,7 @@ func (l *Ledger) endCAR(id string, p manifest.Path, e Entry) (manifest.Path, tim
 
 // carNamed returns the CAR that an entry knows only by its name, or "" if that leaves a doubt.
 func (l *Ledger) carNamed(t *tenant, id string, e Entry) manifest.Path {
-	named := lists.Filter(l.namedBy(id, "", e), func(p manifest.Path) bool { return !l.Files[p].Gone() || l.ahead[p] })
+	named := lists.Filter(l.namedBy(id, "", e), l.mayBeOnDisk)
 	if slices.Contains(named, t.Unpacked) {
 		return t.Unpacked
 	}

@@ -27,9 +27,12 @@ func (l *Ledger) withName(key string) []manifest.Path {
 	return l.named[key]
 }
 
+// mayBeOnDisk reports whether a known file exists, or has a change in this step that is not applied yet.
+func (l *Ledger) mayBeOnDisk(p manifest.Path) bool { return !l.Files[p].Gone() || l.ahead[p] }
+
 // onlyWithName returns the one file on the disk that has a name, or nil. A name says nothing about either of two.
 func (l *Ledger) onlyWithName(key string) (manifest.Path, *file) {
-	paths := lists.Filter(l.withName(key), func(p manifest.Path) bool { return !l.Files[p].Gone() || l.ahead[p] })
+	paths := lists.Filter(l.withName(key), l.mayBeOnDisk)
 	if len(paths) != 1 {
 		return "", nil
 	}

@@ -175,7 +175,7 @@ func (l *Ledger) giveUpSave(key string) {
 		return
 	}
 
-	files := lists.Filter(l.withName(key), func(p manifest.Path) bool { return !l.Files[p].Gone() || l.ahead[p] })
+	files := lists.Filter(l.withName(key), l.mayBeOnDisk)
 	isNew := len(files) == 0 && !l.APIsFromDatabase
 	isUnwritten := len(files) == 1 && s.Replaces && !l.ahead[files[0]] && l.Files[files[0]].Since.Before(s.First)
 	if isNew || isUnwritten {
