@@ -5,10 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/internal/policy/oldfiles"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 const (
@@ -138,12 +137,9 @@ func Exists(path string) bool {
 // mayExist is Exists for a path that may belong to another tree. A mount of that tree can hang
 // while this one works, so what lies on a file server is not asked for, and counts as present.
 func mayExist(path string) bool {
-	_, isRemote := realpath.Until(path, func(next string) bool {
-		m, err := mountOf(next)
-		return err == nil && !m.Local() && m.Point != "/"
-	})
+	_, isRemote := resolve(path)
 	return isRemote || Exists(path)
 }
 
-// mountOf is replaced by tests.
-var mountOf = vfs.MountOf
+// resolve is replaced by tests.
+var resolve = mounts.Resolve

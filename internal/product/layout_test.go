@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/base/realpath"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/mounts"
 )
 
 // The link of the main tree leads nowhere, so only a look through it finds something missing.
@@ -17,15 +17,12 @@ func TestTenantsDoNotLookIntoTheMountOfTheMainTree(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(server), 0o755), os.Symlink(mount+"/server", server)); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { mountOf = vfs.MountOf })
+	t.Cleanup(func() { resolve = mounts.Resolve })
 	tenants := Of("wso2", home+"/repository/tenants")
 
-	for fileSystem, want := range map[string]bool{"nfs4": true, "fuse": true, "ext4": false} {
-		mountOf = func(path string) (vfs.Mount, error) {
-			if realpath.Within(path, mount) {
-				return vfs.Mount{Point: mount, Type: fileSystem}, nil
-			}
-			return vfs.Mount{Point: "/", Type: "ext4"}, nil
+	for fileSystem, want := range map[string]bool{"a file server": true, "a local disk": false} {
+		resolve = func(path string) (string, bool) {
+			return realpath.Until(path, func(next string) bool { return want && next == mount })
 		}
 		isWhole := tenants.State(Installation{Synapse: true}, tenants.Installation()) == Whole
 		if layout, synapse := tenants.HasLayout(), tenants.Record().Synapse; layout != want || synapse != want || isWhole != want {

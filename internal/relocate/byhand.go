@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/mounts"
 )
 
 // Strayed reports whether an operator or another program has switched the gateway's path between the
@@ -38,7 +39,7 @@ func (s saved) switchedByHand(t config.Tree) (sw pathSwitch, ok bool) {
 
 	hookReplacedNoLink := s.HookBoot != "" && s.Root != "" && s.Link == ""
 	if hookReplacedNoLink {
-		hookMountRemoved := s.Covered && remote(leads) && !remote(s.Directory)
+		hookMountRemoved := s.Covered && mounts.IsRemote(leads) && !mounts.IsRemote(s.Directory)
 		if !hookMountRemoved {
 			return sw, false
 		}
@@ -61,7 +62,7 @@ func (s saved) switchedByHand(t config.Tree) (sw pathSwitch, ok bool) {
 	sw.Link = resolveParent(link)
 	sw.Hooked = true
 	sw.Why = "the gateway's path was switched by hand"
-	sw.Remote = remote(sw.From)
+	sw.Remote = mounts.IsRemote(sw.From)
 	sw.Above = mountPoint(sw.From)
 	sw.Submounts = s.Submounts
 	return sw, true

@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/internal/policy/remedy"
 	"github.com/gatesync/gatesync/internal/policy/reserve"
 	"github.com/gatesync/gatesync/manifest"
@@ -58,7 +59,7 @@ func (m *Mover) checkApart(dir string) error {
 	if s.Places[dir].Submounts != "" {
 		return m.checkSubmounts(dir)
 	}
-	if s.Places[dir].Remote && !remote(dir) {
+	if s.Places[dir].Remote && !mounts.IsRemote(dir) {
 		return refuse("%s was on a file server and is on a local disk now: mount it first", dir)
 	}
 	return nil
@@ -183,7 +184,7 @@ func (m *Mover) makeDir(dir string, gate *vfs.Gate, like fs.FileInfo) error {
 		hasGroup := os.Chown(dir, uid, gid) == nil || os.Chown(dir, -1, gid) == nil // only root gives files away
 		if like != nil {
 			mode := like.Mode()
-			if !hasGroup && !remote(dir) { // the other nodes of a mount may need the group's permissions
+			if !hasGroup && !mounts.IsRemote(dir) { // the other nodes of a mount may need the group's permissions
 				mode = fs.FileMode(access.Narrow(uint32(mode)))
 			}
 			_ = os.Chmod(dir, mode|0o700) // it may belong to another user
@@ -195,7 +196,7 @@ func (m *Mover) makeDir(dir string, gate *vfs.Gate, like fs.FileInfo) error {
 // lock keeps other nodes from filling a directory at the same time. A kill releases it.
 func (m *Mover) lock(ctx context.Context, dir string, gate *vfs.Gate) (unlock func(), err error) {
 	path, flags := dir, os.O_RDONLY
-	if shared := m.sharedPart(dir); remote(shared) { // NFS locks only files that are open for writing
+	if shared := m.sharedPart(dir); mounts.IsRemote(shared) { // NFS locks only files that are open for writing
 		path, flags = filepath.Join(shared, manifest.MarkerDir, "move.lock"), os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW
 		root, err := gate.OpenRoot(m.cfg.RootOptions)
 		if err != nil {

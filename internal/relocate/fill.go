@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -92,7 +93,7 @@ func (m *Mover) fill(ctx context.Context, dir string, shared manifest.Subtrees, 
 	if err = errors.Join(err, m.saveUnswept(dir)); err != nil {
 		return err
 	}
-	if err := m.journal.updatePlace(dir, func(p *Place) { p.Followed, p.Remote = false, remote(dir) || p.Submounts != "" }); err != nil {
+	if err := m.journal.updatePlace(dir, func(p *Place) { p.Followed, p.Remote = false, mounts.IsRemote(dir) || p.Submounts != "" }); err != nil {
 		return err
 	}
 	c, err := m.openCopy(dir, gate, true)

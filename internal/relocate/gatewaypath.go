@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/oldkernel"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/hook/sandbox"
+	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/internal/policy/quote"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -26,7 +27,7 @@ import (
 func (m *Mover) chooseMethod(to, link string) (pathSwitch, error) {
 	t, s := m.cfg.Tree, m.journal.get()
 	from := m.State().Directory
-	sw := pathSwitch{From: from, To: to, Remote: remote(from), Above: mountPoint(from), Submounts: m.submounts()}
+	sw := pathSwitch{From: from, To: to, Remote: mounts.IsRemote(from), Above: mountPoint(from), Submounts: m.submounts()}
 	if t.Hooks.Switch != "" && link == "" {
 		sw.Method, sw.Mount, sw.From, sw.Via = ByHook, mountID(Resolve(t.Path)), bindSource(from), t.Link
 		return sw, nil
@@ -37,7 +38,7 @@ func (m *Mover) chooseMethod(to, link string) (pathSwitch, error) {
 		return sw, refuse("%s is a mount point, which no link can replace: set the tree's hooks.switch, like `mount --bind {dir} %s`, "+
 			"or name the link through which the gateway reads with --link or the tree's setting link; or %s",
 			sw.Link, sw.Link, LinkSteps(t.Name, sw.Link, ""))
-	case remote(sw.Link):
+	case mounts.IsRemote(sw.Link):
 		return sw, refuse("%s is on a file server, so it cannot be switched for this machine alone: let the gateway read through a "+
 			"symbolic link on a local disk, and name that with --link or the tree's setting link; or set hooks.switch", sw.Link)
 	case config.Nested(sw.Link, to):

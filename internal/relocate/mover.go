@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -167,7 +168,7 @@ func (m *Mover) openCopy(dir string, gate *vfs.Gate, claim bool) (*worktree.Copy
 		}
 		return gate.OpenRoot(m.cfg.RootOptions)
 	}
-	return worktree.OpenCopy(cfg, manifest.OrderOf(m.cfg.Tree.Preset), remote(m.sharedPart(dir)), claim)
+	return worktree.OpenCopy(cfg, manifest.OrderOf(m.cfg.Tree.Preset), mounts.IsRemote(m.sharedPart(dir)), claim)
 }
 
 // Finder returns the Mover of a tree, or nil if the tree was never open.

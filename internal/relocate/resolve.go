@@ -1,11 +1,9 @@
 package relocate
 
 import (
-	"os"
 	"path/filepath"
-	"strings"
 
-	"github.com/gatesync/gatesync/internal/base/realpath"
+	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -15,47 +13,13 @@ func Resolve(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		path = abs
 	}
-	notLocal := nonLocalPoints()
-	resolved, _ := realpath.Until(path, func(next string) bool { return notLocal[next] && remote(next) })
+	resolved, _ := mounts.Resolve(path)
 	return resolved
 }
 
 // resolveParent is Resolve for all but the last element.
 func resolveParent(path string) string {
 	return filepath.Join(Resolve(filepath.Dir(path)), filepath.Base(path))
-}
-
-// remote reports whether a resolved path is on a file system that may hang. The root file system
-// never counts, whatever its type, because every path leads through it.
-func remote(path string) bool {
-	m, err := vfs.MountOf(path)
-	return err == nil && !m.Local() && m.Point != "/"
-}
-
-// nonLocalPoints returns the places at which a path can enter a file system that is not local.
-// It lets Resolve read the mount table once, and not for each part of a path.
-func nonLocalPoints() map[string]bool {
-	points := map[string]bool{}
-	for _, m := range mountTable() {
-		if !m.Local() {
-			points[m.Point] = true
-		}
-	}
-	return points
-}
-
-// mountTable returns the mounts that this process sees, or none if it cannot read them.
-func mountTable() (mounts []vfs.Mount) {
-	table, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
-		return nil
-	}
-	for line := range strings.Lines(string(table)) {
-		if m, err := vfs.ParseMount(line); err == nil {
-			mounts = append(mounts, m)
-		}
-	}
-	return mounts
 }
 
 // mountPoint returns where the file system of a resolved path is mounted, or "" if that is unknown.
@@ -82,7 +46,7 @@ func bindSource(path string) string {
 	if err != nil || at.Point != path {
 		return path
 	}
-	for _, m := range mountTable() {
+	for _, m := range mounts.All() {
 		if m.Point == path || m.Major != at.Major || m.Minor != at.Minor {
 			continue
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
@@ -213,7 +214,7 @@ func (m *Mover) canReach(dir string, place Place, hidden bool) bool {
 	case hidden:
 		return m.pinned != nil
 	case place.Remote:
-		return remote(m.sharedPart(dir)) && m.checkSubmounts(dir) == nil
+		return mounts.IsRemote(m.sharedPart(dir)) && m.checkSubmounts(dir) == nil
 	}
 	return true
 }
