@@ -57,7 +57,8 @@ type configExtra = unpromised.Fields[struct {
 	// MayLackLockHolder reports whether a run may still hold a lock that only another log has granted.
 	// The leader then grants no lock. It may be nil and must not block.
 	MayLackLockHolder func() bool
-	// Brief is set for a node that ends after one command. It verifies only the snapshot from which it starts.
+	// Brief is set for a node that ends after one command. It verifies only the snapshot from which it starts,
+	// and reads the old commits in it only when they are needed.
 	Brief bool
 }]
 

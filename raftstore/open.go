@@ -236,7 +236,7 @@ func (s *Store) start() (err error) {
 		return err
 	}
 
-	restored := kept.restoreNewest(s.fsm)
+	restored := kept.restoreNewest(s.fsm, unpromised.In(&s.cfg.configExtra).Brief)
 	config.NoSnapshotRestoreOnStart = restored != nil
 
 	renew := wait.NewSignal()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,8 @@ const (
 	digestFile = "head.digest"
 	// headSize is enough for the index and the header of the machine's snapshot.
 	headSize = 64 << 10
+	// indexSize is the length of the index with which an fsmSnapshot begins.
+	indexSize = 8
 )
 
 var errNoHead = errors.New("the head of the snapshot cannot be verified")
@@ -96,8 +99,18 @@ func (s *snapshots) openNewest() (newestSnapshot, error) {
 	return newestSnapshot{meta: m, verified: verified, rest: rest}, nil
 }
 
+// reopen returns the machine's part of the snapshot. The collector closes that file, because the machine may outlive its store.
+func (n newestSnapshot) reopen() (*io.SectionReader, error) {
+	file, err := os.Open(n.rest.Name())
+	if err != nil {
+		return nil, err
+	}
+	return io.NewSectionReader(file, manifest.DigestSize+indexSize, math.MaxInt64), nil
+}
+
 // restoreNewest gives the newest snapshot to a new machine, and returns its description. It returns nil if it has not.
-func (s *snapshots) restoreNewest(f *fsm) *raft.SnapshotMeta {
+// brief is Config.Brief.
+func (s *snapshots) restoreNewest(f *fsm, brief bool) *raft.SnapshotMeta {
 	newest, err := s.openNewest()
 	if err != nil {
 		return nil
@@ -105,7 +118,10 @@ func (s *snapshots) restoreNewest(f *fsm) *raft.SnapshotMeta {
 	defer func() { _ = newest.rest.Close() }() // it was only read
 
 	whole := io.NopCloser(io.MultiReader(bytes.NewReader(newest.verified), newest.rest))
-	if f.Restore(logformat.OwnSnapshot{ReadCloser: whole}) != nil {
+	if brief {
+		whole = logformat.OwnSnapshot{ReadCloser: whole, Reopen: newest.reopen}
+	}
+	if f.Restore(whole) != nil {
 		return nil
 	}
 	return newest.meta

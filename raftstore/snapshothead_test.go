@@ -20,7 +20,7 @@ func flipByte(file string, offset int) error {
 	return os.WriteFile(file, content, 0o600)
 }
 
-// longPastRevisions are so many that a start leaves some packed, and that these lie behind the snapshot's head.
+// longPastRevisions are so many that a start skips some, and that these lie behind the snapshot's head.
 const longPastRevisions = 1100
 
 func longName(revision int) string { return fmt.Sprintf("%s-%04d", strings.Repeat("d", 60), revision) }
@@ -77,14 +77,14 @@ func TestOnlyAWholeSnapshotIsRestoredInOnePass(t *testing.T) {
 			}
 
 			f := &fsm{machine: machine.NewMachine(), moved: func(bool) {}}
-			restored := kept.restoreNewest(f)
+			restored := kept.restoreNewest(f, true)
 			if (restored != nil) != c.restored || (f.machine.Revision() == longPastRevisions) != c.restored {
 				t.Errorf("restored %v, at revision %d", restored, f.machine.Revision())
 			}
 			if newest, damaged, err := kept.inspect(restored, true); err != nil || newest == 0 || len(damaged) != c.damaged {
 				t.Errorf("the newest is %d, damaged are %q: %v", newest, damaged, err)
 			}
-			if kept.restoreNewest(&fsm{machine: machine.NewMachine(), moved: func(bool) {}}) == nil {
+			if kept.restoreNewest(&fsm{machine: machine.NewMachine(), moved: func(bool) {}}, true) == nil {
 				t.Error("the next start needs Raft's checksum again")
 			}
 		})
@@ -100,10 +100,26 @@ func TestOnlyADaemonVerifiesTheOlderSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		restored := kept.restoreNewest(&fsm{machine: machine.NewMachine(), moved: func(bool) {}})
+		restored := kept.restoreNewest(&fsm{machine: machine.NewMachine(), moved: func(bool) {}}, brief)
 		if _, damaged, err := kept.inspect(restored, brief); err != nil || len(damaged) != want {
 			t.Errorf("brief is %t: damaged are %q, %v", brief, damaged, err)
 		}
+	}
+}
+
+func TestSkippedCommitsOutliveTheirSnapshot(t *testing.T) {
+	t.Parallel()
+	kept, newestDir, _ := copyOfSnapshots(t, longPast(t))
+	f := &fsm{machine: machine.NewMachine(), moved: func(bool) {}}
+	if kept.restoreNewest(f, true) == nil {
+		t.Fatal("the snapshot is not restored")
+	}
+
+	if err := os.RemoveAll(newestDir); err != nil {
+		t.Fatal(err)
+	}
+	if commits := len(f.machine.History("", 0, 0)); commits != longPastRevisions {
+		t.Errorf("the history has %d commits", commits)
 	}
 }
 

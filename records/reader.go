@@ -25,20 +25,20 @@ type Reader struct {
 	in     *bufio.Reader
 	most   uint64
 	hash   manifest.Hasher // of the records before the latest
-	buf    bytes.Buffer    // the latest, with its length, or the latest result of nextEncoded
+	buf    bytes.Buffer    // the latest, with its length, or the latest records that were skipped
 	prefix []byte          // its length
 	count  uint64
 }
 
 type readerExtra = unpromised.Fields[struct {
-	NextEncoded func(most uint64) ([]byte, uint64, error) // see nextEncoded
+	Skip func(count uint64) error // see skip
 }]
 
 // NewReader reads records from in through a buffer of the given size. A record may have
 // at most the given number of bytes.
 func NewReader(in io.Reader, buffer int, most uint64) *Reader {
 	r := &Reader{in: bufio.NewReaderSize(in, buffer), most: most, hash: manifest.NewHasher()}
-	unpromised.In(&r.readerExtra).NextEncoded = r.nextEncoded
+	unpromised.In(&r.readerExtra).Skip = r.skip
 	return r
 }
 
@@ -54,27 +54,32 @@ func (r *Reader) Next(into gproto.Message) error {
 	return nil
 }
 
-// nextEncoded reads at least one record, and at most a given number. It returns them as they were written, with their lengths.
-func (r *Reader) nextEncoded(most uint64) (encoded []byte, count uint64, err error) {
-	if err := r.advance(); err != nil {
-		return nil, 0, err
-	}
-
-	buffered, _ := r.in.Peek(r.in.Buffered()) // these bytes are there
-	rest := buffered
-	for count = 1; count < most; count++ {
-		_, length := protowire.ConsumeBytes(rest)
-		if length < 0 {
-			break
+// skip reads some records without decoding them. They count for the digest.
+func (r *Reader) skip(count uint64) error {
+	for end := r.count + count; r.count < end; {
+		if err := r.advance(); err != nil {
+			return err
 		}
-		rest = rest[length:]
-	}
+		r.count++
 
-	whole := buffered[:len(buffered)-len(rest)]
-	r.buf.Write(whole)
-	r.count += count
-	_, err = r.in.Discard(len(whole))
-	return bytes.Clone(r.buf.Bytes()), count, err
+		// Those that have arrived whole go along, because the digest is much faster for long pieces.
+		buffered, _ := r.in.Peek(r.in.Buffered()) // these bytes are there
+		rest := buffered
+		for ; r.count < end; r.count++ {
+			_, length := protowire.ConsumeBytes(rest)
+			if length < 0 {
+				break
+			}
+			rest = rest[length:]
+		}
+
+		whole := buffered[:len(buffered)-len(rest)]
+		r.buf.Write(whole)
+		if _, err := r.in.Discard(len(whole)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // advance puts the next record into the buffer.

@@ -15,7 +15,7 @@ func (m *Machine) nameAuthors(former []cluster.Member) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.unpack()
+	m.readSkipped()
 	m.history = slices.Clone(m.history) // a frozen snapshot may hold the old list
 	for i := range m.history {
 		if id := &m.history[i].about.ID; validName(named[id.Node]) && m.members[id.Node] == nil {

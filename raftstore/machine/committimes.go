@@ -10,8 +10,8 @@ import (
 // later than since. Unlike History, it does not unpack the changes.
 func (m *Machine) CommitTimes(since time.Time) (newest manifest.Revision, times []time.Time) {
 	m.mu.Lock()
-	if m.packed.count > 0 && len(m.history) > 0 && m.history[0].about.Time > since.UnixNano() {
-		m.unpack()
+	if m.skipped.count > 0 && len(m.history) > 0 && m.history[0].about.Time > since.UnixNano() {
+		m.readSkipped()
 	}
 	history, newest := m.history, m.revision
 	m.mu.Unlock()

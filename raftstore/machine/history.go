@@ -84,7 +84,7 @@ func (s *state) since(after manifest.Revision) ([]keptCommit, bool) {
 		return nil, true
 	}
 	if after+1 >= s.below && after+1 < s.firstDecoded() {
-		s.unpack()
+		s.readSkipped()
 	}
 	if after+1 < s.below {
 		return nil, false
@@ -101,24 +101,24 @@ func (m *Machine) History(tree string, from manifest.Revision, limit int) []mani
 	}
 
 	m.mu.Lock()
-	m.unpack()
+	m.readSkipped()
 	m.mu.Unlock()
 	commits, _ = m.decodedHistory(tree, from, limit)
 	return commits
 }
 
-// decodedHistory is History without the packed commits. It reports whether those cannot add anything.
+// decodedHistory is History without the skipped commits. It reports whether those cannot add anything.
 func (m *Machine) decodedHistory(tree string, from manifest.Revision, limit int) (commits []manifest.Commit, isWhole bool) {
 	m.mu.Lock()
 	history, below, newest := m.history, m.firstDecoded(), m.revision
-	hasPacked := m.packed.count > 0
+	hasSkipped := m.skipped.count > 0
 	m.mu.Unlock()
 
 	if from == 0 || from > newest {
 		from = newest
 	}
 	if from < below {
-		return nil, !hasPacked
+		return nil, !hasSkipped
 	}
 
 	for _, c := range slices.Backward(history[:from+1-below]) {
@@ -129,7 +129,7 @@ func (m *Machine) decodedHistory(tree string, from manifest.Revision, limit int)
 			commits = append(commits, c.commit())
 		}
 	}
-	return commits, !hasPacked || limit > 0 && len(commits) >= limit
+	return commits, !hasSkipped || limit > 0 && len(commits) >= limit
 }
 
 // Oldest returns the oldest revision in the history. If the history is empty,
@@ -157,9 +157,9 @@ func (s *state) trimHistory(t *pb.TrimHistory) *pb.Outcome {
 		return accepted()
 	}
 	if first := s.firstDecoded(); below < first {
-		s.packed = s.packed.without(uint64(below - s.below))
+		s.skipped.count = first - below
 	} else {
-		s.packed = packedCommits{}
+		s.skipped = skippedCommits{}
 		s.history = slices.Clone(s.history[below-first:])
 	}
 	s.below = below

@@ -35,7 +35,7 @@ type state struct {
 	sessions map[string]*session
 	targets  targets
 	parts    []*partialChangeset
-	packed   packedCommits     // the revisions before history
+	skipped  skippedCommits    // the revisions before history
 	history  []keptCommit      // consecutive revisions, the newest last
 	below    manifest.Revision // the oldest revision in these two
 	files    FilesDigest       // of all trees; derived from them, so not written into snapshots

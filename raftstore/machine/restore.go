@@ -28,7 +28,9 @@ var ErrSnapshot = errors.New("unusable snapshot")
 // (ErrSnapshot), the machine does not change.
 func (m *Machine) Restore(in io.Reader) error {
 	fresh := stateRestorer{state: newState(), authors: manifest.Authors{}}
-	_, fresh.isOwn = in.(logformat.OwnSnapshot)
+	if own, isOwn := in.(logformat.OwnSnapshot); isOwn {
+		fresh.reopen = own.Reopen
+	}
 	if err := fresh.read(in); err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
@@ -44,7 +46,7 @@ type stateRestorer struct {
 	state
 	tree    *tree // the tree of the nodes that follow
 	authors manifest.Authors
-	isOwn   bool // see logformat.OwnSnapshot
+	reopen  func() (*io.SectionReader, error) // nil unless it is a logformat.OwnSnapshot
 }
 
 func (r *stateRestorer) read(from io.Reader) error {
@@ -57,8 +59,8 @@ func (r *stateRestorer) read(from io.Reader) error {
 		return err
 	}
 	add := func(rec *pb.SnapshotRecord) error {
-		if r.isOwn && rec.GetCommit() != nil && r.hasOlderCommits() {
-			return r.packOlder(rec, in)
+		if r.reopen != nil && rec.GetCommit() != nil && r.hasOlderCommits() {
+			return r.skipOlder(in)
 		}
 		return r.record(rec)
 	}

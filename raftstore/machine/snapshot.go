@@ -54,7 +54,7 @@ func (f *Frozen) Revision() manifest.Revision { return f.revision }
 // member can read it. Equal states write equal bytes.
 func (f *Frozen) WriteTo(out io.Writer) (int64, error) {
 	f = new(*f) // others may read the original meanwhile
-	f.unpack()
+	f.readSkipped()
 
 	w := newSnapshotWriter(out)
 	w.put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Header{Header: f.header()}})

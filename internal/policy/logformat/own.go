@@ -2,6 +2,10 @@ package logformat
 
 import "io"
 
-// OwnSnapshot is the snapshot from which a node starts, as opposed to one that another node has just sent.
-// Its old commits need not be decoded until somebody asks for them.
-type OwnSnapshot struct{ io.ReadCloser }
+// OwnSnapshot is the snapshot from which a node starts for one command. Its old commits may stay in the file until somebody asks for them.
+type OwnSnapshot struct {
+	io.ReadCloser
+
+	// Reopen returns the machine's part of the snapshot again. That stays readable even after the snapshot is removed.
+	Reopen func() (*io.SectionReader, error)
+}

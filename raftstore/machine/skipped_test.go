@@ -2,6 +2,7 @@ package machine
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"reflect"
@@ -28,13 +29,15 @@ func longSnapshot(t *testing.T) []byte {
 
 func startedFrom(t *testing.T, snapshot []byte) *Machine {
 	m := NewMachine()
-	if err := m.Restore(logformat.OwnSnapshot{ReadCloser: io.NopCloser(bytes.NewReader(snapshot))}); err != nil {
+	file := bytes.NewReader(snapshot)
+	reopen := func() (*io.SectionReader, error) { return io.NewSectionReader(file, 0, file.Size()), nil }
+	if err := m.Restore(logformat.OwnSnapshot{ReadCloser: io.NopCloser(file), Reopen: reopen}); err != nil {
 		t.Fatal(err)
 	}
 	return m
 }
 
-func TestPackedCommitsAreDecodedOnlyWhenNeeded(t *testing.T) {
+func TestSkippedCommitsAreDecodedOnlyWhenNeeded(t *testing.T) {
 	snapshot := longSnapshot(t)
 	tree := restored(t, snapshot).Trees()[0].Name
 	since := func(after manifest.Revision) func(*Machine) string {
@@ -66,29 +69,30 @@ func TestPackedCommitsAreDecodedOnlyWhenNeeded(t *testing.T) {
 		if c.ask(m) != c.ask(restored(t, snapshot)) {
 			t.Errorf("%s: the answer differs from that of a decoded history", name)
 		}
-		if decoded := m.packed.count == 0; decoded != c.decodes {
+		if decoded := m.skipped.count == 0; decoded != c.decodes {
 			t.Errorf("%s: decoded is %t", name, decoded)
 		}
 	}
 }
 
-func TestPackedCommitsAreTrimmedLikeOthers(t *testing.T) {
+func TestSkippedCommitsAreTrimmedLikeOthers(t *testing.T) {
 	snapshot := longSnapshot(t)
 	for _, below := range []uint64{5, olderCommits, olderCommits + 1, olderCommits + 7} {
-		packed, whole := startedFrom(t, snapshot), restored(t, snapshot)
-		for _, m := range []*Machine{packed, whole} {
+		brief, whole := startedFrom(t, snapshot), restored(t, snapshot)
+		for _, m := range []*Machine{brief, whole} {
 			m.trimHistory(&pb.TrimHistory{Below: below})
 		}
 
-		if !reflect.DeepEqual(packed.History("", 0, 0), whole.History("", 0, 0)) || packed.Oldest() != manifest.Revision(below) {
-			t.Errorf("below %d, the history begins with %d", below, packed.Oldest())
+		if !reflect.DeepEqual(brief.History("", 0, 0), whole.History("", 0, 0)) || brief.Oldest() != manifest.Revision(below) {
+			t.Errorf("below %d, the history begins with %d", below, brief.Oldest())
 		}
 	}
 }
 
-func TestAMalformedPackedCommitOnlyShortensTheHistory(t *testing.T) {
-	m := startedFrom(t, longSnapshot(t))
-	m.packed.blocks[0] = m.packed.blocks[1] // the second commit comes first
+func TestAMalformedSkippedCommitOnlyShortensTheHistory(t *testing.T) {
+	malformed := restored(t, longSnapshot(t))
+	malformed.history[3] = malformed.history[4]
+	m := startedFrom(t, snapshotOf(t, malformed))
 
 	if _, whole := m.Since(m.Trees()[0].Name, 0); whole {
 		t.Error("the history is called whole")
@@ -96,4 +100,17 @@ func TestAMalformedPackedCommitOnlyShortensTheHistory(t *testing.T) {
 	if got := len(m.History("", 0, 0)); got != decodedAtStart || m.Oldest() != olderCommits+1 {
 		t.Errorf("it has %d commits from %d", got, m.Oldest())
 	}
+}
+
+func TestASnapshotThatChangesAfterTheStartEndsTheCommand(t *testing.T) {
+	snapshot := longSnapshot(t)
+	m := startedFrom(t, snapshot)
+	snapshot[len(snapshot)/2] ^= 1
+
+	defer func() {
+		if err, _ := recover().(error); !errors.Is(err, ErrSnapshot) {
+			t.Errorf("it has ended with %v", err)
+		}
+	}()
+	m.History("", 0, 0)
 }

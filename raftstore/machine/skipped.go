@@ -1,0 +1,77 @@
+package machine
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/base/unpromised"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// This file lets a single command start with only the newest commits of its snapshot. A resync rarely needs the others,
+// and would otherwise take longer with each revision in the history.
+
+// decodedAtStart is how many commits such a start decodes. TakenBack searches as many.
+const decodedAtStart = maxTakeBackSearch
+
+// skippedCommits are the oldest commits of the history, which are only in a snapshot.
+type skippedCommits struct {
+	snapshot *io.SectionReader
+	count    manifest.Revision
+}
+
+// hasOlderCommits reports whether the next commit of a snapshot is not among the newest ones.
+func (r *stateRestorer) hasOlderCommits() bool { return r.firstDecoded()+decodedAtStart <= r.revision }
+
+// skipOlder passes over the commits that are not among the newest ones. The first of them has been read.
+func (r *stateRestorer) skipOlder(in snapshotReader) error {
+	snapshot, err := r.reopen()
+	if err != nil {
+		return err
+	}
+
+	firstKept := r.revision - decodedAtStart + 1
+	r.skipped = skippedCommits{snapshot: snapshot, count: firstKept - r.below}
+	return unpromised.Of(in.Reader).Skip(uint64(r.skipped.count - 1))
+}
+
+// firstDecoded returns the revision with which state.history begins.
+func (s *state) firstDecoded() manifest.Revision { return s.below + s.skipped.count }
+
+// readSkipped completes the history. If a commit is malformed although the snapshot's digest is right, it begins after the skipped ones.
+//
+// The start has verified the same open file moments ago. If the disk fails now, the command must end at once:
+// without these commits, the machine could answer an entry in another way than the other nodes. The next start replaces the snapshot.
+func (s *state) readSkipped() {
+	if s.skipped.count == 0 {
+		return
+	}
+
+	older, err := s.decodeSkipped()
+	if err != nil {
+		panic(fmt.Errorf("%w: it was whole when this command began; check the disk, and run the command again: %w", ErrSnapshot, err))
+	}
+
+	if manifest.Revision(len(older)) == s.skipped.count {
+		s.history = slices.Concat(older, s.history)
+	} else {
+		s.below = s.firstDecoded()
+	}
+	s.skipped = skippedCommits{}
+}
+
+// decodeSkipped returns the skipped commits up to the first malformed one.
+func (s *state) decodeSkipped() ([]keptCommit, error) {
+	older := stateRestorer{state: state{trees: s.trees, below: s.below, revision: s.firstDecoded() - 1}, authors: manifest.Authors{}}
+	in := newSnapshotReader(io.NewSectionReader(s.skipped.snapshot, 0, s.skipped.snapshot.Size()))
+
+	err := in.each(func(record *pb.SnapshotRecord) error {
+		if commit := record.GetCommit(); commit != nil {
+			_ = older.addCommit(commit) // it refuses each commit that is not the next one that was skipped
+		}
+		return nil
+	})
+	return older.history, err
+}
