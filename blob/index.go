@@ -71,17 +71,22 @@ func (x *index) set(d manifest.Digest, at blobLocation) (was blobLocation) {
 	if x.count == len(x.heads) {
 		x.grow()
 	}
+
 	link := x.link(d)
-	if *link == 0 {
-		if x.count%indexPage == 0 {
-			x.pages = append(x.pages, new([indexPage]indexEntry))
-		}
-		x.count++
-		*link = entryNumber(x.count)
+	if *link != 0 {
+		e := x.entry(*link)
+		was, *e = e.location(), indexEntry{d, at.size, at.offset, at.pack, at.stored, e.next}
+		return was
 	}
-	e := x.entry(*link)
-	was, *e = e.location(), indexEntry{d, at.size, at.offset, at.pack, at.stored, e.next}
-	return was
+
+	if x.count%indexPage == 0 {
+		x.pages = append(x.pages, new([indexPage]indexEntry))
+	}
+	x.count++
+	*link = entryNumber(x.count)
+	// A new entry is only written. To read fresh memory first would double the page faults of a start.
+	*x.entry(*link) = indexEntry{d, at.size, at.offset, at.pack, at.stored, 0}
+	return blobLocation{}
 }
 
 // grow divides the entries among twice as many chains.
