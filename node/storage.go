@@ -96,7 +96,10 @@ func (n *storage) open() (err error) {
 	n.life = halt.NewIncarnationGuard(n.file, n.began, n.members, n.book)
 	n.format = halt.NewFormat(n.began.Format)
 	n.seen = peers.OpenSeen(n.dir.SeenPath(), n.logger)
-	n.memory = &memoryLimiter{budget: findMemoryBudget(os.DirFS("/"), dataLimit), logger: n.logger}
+	n.memory = &memoryLimiter{logger: n.logger}
+	if n.opts.Host.OwnsRuntime() { // the limits of this process are not those of a virtual machine
+		n.memory.budget = findMemoryBudget(os.DirFS("/"), dataLimit)
+	}
 	if err := n.listen(n.instance); err != nil {
 		return err
 	}
