@@ -123,25 +123,22 @@ func keepFile(t *testing.T, name, text string) {
 	}
 }
 
-// eagerCollector makes the second run of a comparison collect its garbage at other times, so that its objects get other addresses.
-const eagerCollector = "GOGC=50"
-
 func (j job) replay(t *testing.T, schedule uint64) result {
-	first := j.runInOwnProcess(t, schedule)
+	first := j.runInOwnProcess(t, schedule, (*exec.Cmd).Run)
 	if !j.twice || t.Failed() {
 		return first
 	}
 
-	second := j.runInOwnProcess(t, schedule, eagerCollector)
+	second := j.runInOwnProcess(t, schedule, runUnderStress)
 	if first.Course != second.Course || first.Timeline != second.Timeline {
-		t.Errorf("the replay is not exact: %s to the timeline %s, but with %s %s to the timeline %s; compare two runs with TRACE=1",
-			first.Course, first.Timeline, eagerCollector, second.Course, second.Timeline)
+		t.Errorf("the replay is not exact: %s to the timeline %s, but under stress %s to the timeline %s; compare two runs with TRACE=1",
+			first.Course, first.Timeline, second.Course, second.Timeline)
 	}
 	return first
 }
 
 // runInOwnProcess starts this program again, for this subtest alone.
-func (j job) runInOwnProcess(t *testing.T, schedule uint64, env ...string) result {
+func (j job) runInOwnProcess(t *testing.T, schedule uint64, run func(*exec.Cmd) error) result {
 	test, name, _ := strings.Cut(t.Name(), "/")
 	only := fmt.Sprintf("^%s$/^%s$", test, regexp.QuoteMeta(name))
 	resultFile := filepath.Join(t.TempDir(), "result.json")
@@ -149,12 +146,12 @@ func (j job) runInOwnProcess(t *testing.T, schedule uint64, env ...string) resul
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run", only, "-schedule", fmt.Sprint(schedule), "-keep", *keep)
 	cmd.Args = append(cmd.Args, j.flags...)
 	cmd.Env = append(os.Environ(), vhost.ReplayVariable+"="+name, resultVariable+"="+resultFile)
-	cmd.Env = append(cmd.Env, env...)
-	output, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Errorf("%v\n%s", err, output)
+	var output strings.Builder
+	cmd.Stdout, cmd.Stderr = &output, &output
+	if err := run(cmd); err != nil {
+		t.Errorf("%v\n%s", err, output.String())
 	} else if os.Getenv(vhost.TraceVariable) != "" {
-		fmt.Printf("%s", output)
+		fmt.Print(output.String())
 	}
 
 	r := result{Name: name, Course: "no end", Timeline: "none"}

@@ -88,11 +88,13 @@ func pointerEdits() []edit {
 // fileEdits call _runtime/calls.go.
 func fileEdits() []edit {
 	const calls = "syscall/syscall_linux.go"
+	const finish = "r1 = replayFinish(trap, a1, a2, a3, r1, uintptr(err))"
 	return []edit{
 		declare(calls, "replayBefore", "(trap, a3 uintptr)"),
 		declare(calls, "replayAfter", "(trap, a2, a3, a5, errno uintptr)"),
+		declare(calls, "replayFinish", "(trap, a1, a2, a3, r1, errno uintptr) uintptr"),
 		{calls, `(?m)^func Syscall6?\(.*\{$`, "$0 replayBefore(trap, a3);", 2},
-		{calls, `a3, 0, 0, 0\)\n\truntime_exitsyscall\(\)`, "$0; replayAfter(trap, a2, a3, 0, uintptr(err))", 1},
+		{calls, `a3, 0, 0, 0\)\n\truntime_exitsyscall\(\)`, "$0; " + finish + "; replayAfter(trap, a2, a3, 0, uintptr(err))", 1},
 		{calls, `a5, a6\)\n\truntime_exitsyscall\(\)`, "$0; replayAfter(trap, a2, a3, a5, uintptr(err))", 1},
 
 		// The path of the program is in the hooks, and must not depend on where the test was built. vhost.Replay sets it.

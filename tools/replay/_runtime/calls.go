@@ -1,6 +1,9 @@
 package runtime
 
-import "unsafe"
+import (
+	"internal/runtime/syscall/linux"
+	"unsafe"
+)
 
 // The system calls of linux/amd64 that a replay tells apart.
 const (
@@ -30,6 +33,7 @@ const (
 	replayFaccessat  = 269
 	replayUtimensat  = 280
 	replayMemfd      = 319
+	replayCopyRange  = 326
 	replayStatx      = 332
 	replayFaccessat2 = 439
 )
@@ -102,8 +106,8 @@ func replayAfterCall(trap, a2, a3, a5, errno uintptr) {
 		return
 	}
 
-	// The number of reads depends on the real machine's files, and a signal may repeat a call.
-	repeatable := trap != replayRead && errno != _EINTR
+	// The number of reads depends on the real machine's files, and a signal may divide a copy or repeat a call.
+	repeatable := trap != replayRead && trap != replayCopyRange && errno != _EINTR
 	if repeatable && replay.trace {
 		systemstack(func() { println("call", trap, errno) })
 	}
@@ -112,6 +116,25 @@ func replayAfterCall(trap, a2, a3, a5, errno uintptr) {
 	}
 	if repeatable && replay.yieldEvery != 0 && replayChoose(replay.yieldEvery) == 0 {
 		mcall(gosched_m)
+	}
+}
+
+// replayFinishCall returns the result of a call as if no signal had come. The kernel ends the list of a directory early
+// for any signal, such as the one with which Go preempts a goroutine. The caller would then make one call more.
+//
+//go:linkname replayFinishCall syscall.replayFinish
+//go:nosplit
+func replayFinishCall(trap, dir, buffer, size, filled, errno uintptr) uintptr {
+	if trap != replayGetdents || errno != 0 || filled == 0 || !replayHasTurn() {
+		return filled
+	}
+
+	for {
+		more, _, errno := linux.Syscall6(replayGetdents, dir, buffer+filled, size-filled, 0, 0, 0)
+		if errno != 0 || more == 0 { // the buffer is full, or the list has ended
+			return filled
+		}
+		filled += more
 	}
 }
 
