@@ -2,7 +2,10 @@ package raftstore
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"hash"
+	"hash/crc32"
 	"io"
 	"math"
 	"os"
@@ -16,21 +19,29 @@ import (
 )
 
 // This file lets a start read its snapshot only once, because a node that runs from cron starts all the time.
-// Raft's checksum takes a pass of its own. A digest of the snapshot's head makes it needless:
-// Peek reads only the head, and the machine verifies the digest of all that follows.
+// Raft's checksum takes a slow pass of its own. Two sums beside the snapshot make it needless: one of the head,
+// which is all that Peek reads, and one of the whole file, which is verified while the machine reads it.
 // Whatever goes wrong here, the start goes on with Raft's checksum.
 
 const (
-	// stateFile is the content of a snapshot, as hashicorp/raft names it. digestFile lies beside it, and has the digest of its head.
-	stateFile  = "state.bin"
-	digestFile = "head.digest"
+	// stateFile is the content of a snapshot, as hashicorp/raft names it. sumsFile lies beside it, and has its stateSums.
+	stateFile = "state.bin"
+	sumsFile  = "state.sums"
 	// headSize is enough for the index and the header of the machine's snapshot.
 	headSize = 64 << 10
 	// indexSize is the length of the index with which an fsmSnapshot begins.
 	indexSize = 8
 )
 
-var errNoHead = errors.New("the head of the snapshot cannot be verified")
+var (
+	errNoHead   = errors.New("the head of the snapshot cannot be verified")
+	errWrongSum = errors.New("the snapshot does not match its checksum")
+)
+
+// stateSums are CRC-32C checksums, which are several times as fast as the snapshot's own digest.
+type stateSums struct{ Head, Whole uint32 }
+
+func newSum() hash.Hash32 { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) }
 
 // openHead reads the head of the snapshot in a directory, and returns the open file with the rest.
 func openHead(dir string) (head []byte, rest *os.File, err error) {
@@ -43,23 +54,58 @@ func openHead(dir string) (head []byte, rest *os.File, err error) {
 	return head, rest, nil
 }
 
-// vouchFor saves the digest of a snapshot that is known to be whole. If that file is lost or torn, a start only takes longer.
+// vouchFor saves the sums of a snapshot that is known to be whole. If that file is lost or torn, a start only takes longer.
 func (s *snapshots) vouchFor(id string) {
 	dir := filepath.Join(s.dir, snapshotDir, id)
 	head, rest, err := openHead(dir)
 	if err != nil {
 		return
 	}
+	defer func() { _ = rest.Close() }() // it was only read
 
-	digest := manifest.DigestOf(head)
-	_ = errors.Join(rest.Close(), os.WriteFile(filepath.Join(dir, digestFile), digest[:], 0o600))
+	sum := newSum()
+	_, _ = sum.Write(head) // a hash never fails
+	sums := stateSums{Head: sum.Sum32()}
+	if _, err := io.Copy(sum, rest); err != nil {
+		return
+	}
+	sums.Whole = sum.Sum32()
+
+	encoded, _ := binary.Append(nil, binary.BigEndian, sums) // it fails only for a type without a fixed size
+	_ = os.WriteFile(filepath.Join(dir, sumsFile), encoded, 0o600)
 }
+
+func readSums(dir string) (sums stateSums, err error) {
+	saved, err := os.ReadFile(filepath.Join(dir, sumsFile))
+	if err == nil {
+		_, err = binary.Decode(saved, binary.BigEndian, &sums)
+	}
+	return sums, err
+}
+
+// summedFile is the rest of a file. It ends with io.EOF only if the sum is right.
+type summedFile struct {
+	file *os.File
+	sum  hash.Hash32 // of all that was read
+	want uint32
+}
+
+func (f summedFile) Read(b []byte) (int, error) {
+	n, err := f.file.Read(b)
+	_, _ = f.sum.Write(b[:n]) // a hash never fails
+	if errors.Is(err, io.EOF) && f.sum.Sum32() != f.want {
+		return n, errWrongSum
+	}
+	return n, err
+}
+
+func (f summedFile) Close() error { return f.file.Close() }
 
 // newestSnapshot is a snapshot of which only the beginning is verified.
 type newestSnapshot struct {
 	meta     *raft.SnapshotMeta
-	verified []byte   // the head without the digest of meta
-	rest     *os.File // the caller closes it
+	verified []byte     // the head without the digest of meta
+	rest     summedFile // the caller closes it
 }
 
 // newestMeta describes the snapshot with whose index and members Raft would start. It returns nil if that is not the newest on the disk.
@@ -81,7 +127,7 @@ func (s *snapshots) openNewest() (newestSnapshot, error) {
 	}
 
 	dir := filepath.Join(s.dir, snapshotDir, m.ID)
-	saved, err := os.ReadFile(filepath.Join(dir, digestFile))
+	saved, err := readSums(dir)
 	if err != nil {
 		return newestSnapshot{}, err
 	}
@@ -90,18 +136,19 @@ func (s *snapshots) openNewest() (newestSnapshot, error) {
 		return newestSnapshot{}, err
 	}
 
-	ofHead := manifest.DigestOf(head)
+	sum := newSum()
+	_, _ = sum.Write(head) // a hash never fails
 	ofMeta := metaDigest(m.Index, m.Term, m.ConfigurationIndex, m.Configuration)
 	verified, metaIsWhole := bytes.CutPrefix(head, ofMeta[:])
-	if !metaIsWhole || !bytes.Equal(ofHead[:], saved) {
+	if !metaIsWhole || sum.Sum32() != saved.Head {
 		return newestSnapshot{}, errors.Join(errNoHead, rest.Close())
 	}
-	return newestSnapshot{meta: m, verified: verified, rest: rest}, nil
+	return newestSnapshot{meta: m, verified: verified, rest: summedFile{file: rest, sum: sum, want: saved.Whole}}, nil
 }
 
 // reopen returns the machine's part of the snapshot. The collector closes that file, because the machine may outlive its store.
 func (n newestSnapshot) reopen() (*io.SectionReader, error) {
-	file, err := os.Open(n.rest.Name())
+	file, err := os.Open(n.rest.file.Name())
 	if err != nil {
 		return nil, err
 	}

@@ -64,8 +64,8 @@ func TestOnlyAWholeSnapshotIsRestoredInOnePass(t *testing.T) {
 		damaged  int
 	}{
 		"it is whole":                   {change: func(string) error { return nil }, restored: true},
-		"an older version made it":      {change: func(dir string) error { return os.Remove(dir + "/head.digest") }},
-		"the digest is torn":            {change: func(dir string) error { return os.Truncate(dir+"/head.digest", 5) }},
+		"an older version made it":      {change: func(dir string) error { return os.Remove(dir + "/state.sums") }},
+		"the sums are torn":             {change: func(dir string) error { return os.Truncate(dir+"/state.sums", 5) }},
 		"its index has another bit":     {change: func(dir string) error { return flipByte(dir+"/state.bin", lastByteOfIndex) }, damaged: 1},
 		"an old commit has another bit": {change: func(dir string) error { return flipInOldCommit(dir + "/state.bin") }, damaged: 1},
 		"its digest has another bit":    {change: func(dir string) error { return flipByte(dir+"/state.bin", -1) }, damaged: 1},

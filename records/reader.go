@@ -32,6 +32,8 @@ type Reader struct {
 
 type readerExtra = unpromised.Fields[struct {
 	Skip func(count uint64) error // see skip
+	// SelfChecking is set for a stream that ends with io.EOF only if it is whole. Check then relies on that, and no digest is computed.
+	SelfChecking bool
 }]
 
 // NewReader reads records from in through a buffer of the given size. A record may have
@@ -62,7 +64,7 @@ func (r *Reader) skip(count uint64) error {
 		}
 		r.count++
 
-		// Those that have arrived whole go along, because the digest is much faster for long pieces.
+		// Those that have arrived whole go along, because that is much faster.
 		buffered, _ := r.in.Peek(r.in.Buffered()) // these bytes are there
 		rest := buffered
 		for ; r.count < end; r.count++ {
@@ -84,7 +86,9 @@ func (r *Reader) skip(count uint64) error {
 
 // advance puts the next record into the buffer.
 func (r *Reader) advance() error {
-	_, _ = r.hash.Write(r.buf.Bytes()) // a Hasher's Write never fails
+	if !r.isSelfChecking() {
+		_, _ = r.hash.Write(r.buf.Bytes()) // a Hasher's Write never fails
+	}
 	r.buf.Reset()
 	size, err := binary.ReadUvarint(r.in)
 	if err != nil {
@@ -107,11 +111,21 @@ func (r *Reader) Count() uint64 { return r.count }
 // Check compares number and digest, as the latest record states them, with all records
 // before it. It returns ErrDigest if they differ.
 func (r *Reader) Check(count uint64, digest []byte) error {
-	if want := r.hash.Digest(); r.count == 0 || count != r.count-1 || !bytes.Equal(digest, want[:]) {
+	if r.count == 0 || count != r.count-1 || !r.isWhole(digest) {
 		return ErrDigest
 	}
 	return nil
 }
+
+func (r *Reader) isWhole(digest []byte) bool {
+	if r.isSelfChecking() {
+		return r.AtEnd()
+	}
+	want := r.hash.Digest()
+	return bytes.Equal(digest, want[:])
+}
+
+func (r *Reader) isSelfChecking() bool { return unpromised.In(&r.readerExtra).SelfChecking }
 
 // AtEnd reports whether the stream has ended.
 func (r *Reader) AtEnd() bool {
