@@ -88,7 +88,7 @@ func TestARunCollectsContentOnceAnHour(t *testing.T) {
 		resyncAfterAnHour()
 		expectStored("while an earlier run's receipt may be used", map[string]bool{unused: true})
 
-		if err := os.Remove(filepath.Join(cron.cfg.DataDir, "recent.json")); err != nil {
+		if err := os.Remove(filepath.Join(cron.cfg.DataDir, "recent.bin")); err != nil {
 			t.Fatal(err)
 		}
 		cron.resync()

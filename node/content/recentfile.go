@@ -3,7 +3,6 @@ package content
 import (
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
 	"maps"
 	"os"
 	"slices"
@@ -16,12 +15,37 @@ import (
 // This file hands the memory of recent blobs from one run to the next. A run of a few seconds may give
 // a receipt for content whose commit comes after the next run has cleaned up.
 
-// recentFile is recent.json. It exists only while the store is closed, so a crash leaves none that is out of date.
+// recentFile is recent.bin. It exists only while the store is closed, so a crash leaves none that is out of date.
 type recentFile struct {
-	Closed   time.Time  `json:"closed"`
-	Touched  prefixList `json:"touched"`
-	Earlier  prefixList `json:"earlier"`
-	Complete bool       `json:"complete"` // no run has crashed since the last cleanup
+	closed           time.Time
+	complete         bool // no run has crashed since the last cleanup
+	touched, earlier prefixList
+}
+
+// recentHead begins the file, and the two lists follow it.
+type recentHead struct {
+	Closed           int64 // in Unix nanoseconds
+	Complete         bool
+	Touched, Earlier uint32 // their lengths in bytes
+}
+
+func (f recentFile) encode() []byte {
+	head := recentHead{Closed: f.closed.UnixNano(), Complete: f.complete, Touched: uint32(len(f.touched)), Earlier: uint32(len(f.earlier))}
+	encoded, _ := binary.Append(nil, binary.BigEndian, head) // it fails only for a type without a fixed size
+	return slices.Concat(encoded, f.touched, f.earlier)
+}
+
+func decodeRecentFile(stored []byte) (f recentFile, isWhole bool) {
+	var head recentHead
+	headSize, err := binary.Decode(stored, binary.BigEndian, &head)
+	lists := stored[headSize:]
+	if err != nil || int64(len(lists)) != int64(head.Touched)+int64(head.Earlier) {
+		return recentFile{}, false
+	}
+
+	f = recentFile{closed: time.Unix(0, head.Closed), complete: head.Complete}
+	f.touched, f.earlier = lists[:head.Touched], lists[head.Touched:]
+	return f, true
 }
 
 // prefixList is a sorted set in its stored form, with four bytes for each prefix. A large one costs a start next to nothing.
@@ -62,19 +86,19 @@ func (l prefixList) with(more map[digestPrefix]uint32) (union prefixList) {
 func (b *Store) inherit(path string) {
 	b.recentPath = path
 
-	var last recentFile
 	stored, err := os.ReadFile(path)
-	if err != nil || atomicfile.Remove(path) != nil || json.Unmarshal(stored, &last) != nil {
+	last, isWhole := decodeRecentFile(stored)
+	if err != nil || atomicfile.Remove(path) != nil || !isWhole {
 		b.hasGap = true
 		return
 	}
 
-	if time.Since(last.Closed) >= cleanupInterval { // as long as a daemon keeps such content
+	if time.Since(last.closed) >= cleanupInterval { // as long as a daemon keeps such content
 		return
 	}
 
-	b.hasGap = !last.Complete
-	b.inheritedTouched, b.inheritedEarlier = last.Touched, last.Earlier
+	b.hasGap = !last.complete
+	b.inheritedTouched, b.inheritedEarlier = last.touched, last.earlier
 }
 
 // knowsRecent reports whether the memory reaches back far enough for a cleanup.
@@ -94,12 +118,10 @@ func (b *Store) Close() error {
 		return err
 	}
 	memory := recentFile{
-		Closed: time.Now(), Complete: !b.hasGap,
-		Touched: b.inheritedTouched.with(b.touched), Earlier: b.inheritedEarlier.with(b.earlier),
+		closed: time.Now(), complete: !b.hasGap,
+		touched: b.inheritedTouched.with(b.touched), earlier: b.inheritedEarlier.with(b.earlier),
 	}
-	if encoded, err := json.Marshal(memory); err == nil {
-		_ = os.WriteFile(b.recentPath, encoded, 0o600) // a missing or torn file only delays the next cleanup
-	}
+	_ = os.WriteFile(b.recentPath, memory.encode(), 0o600) // a missing or torn file only delays the next cleanup
 	b.recentPath = ""
 	return err
 }

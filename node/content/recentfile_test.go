@@ -1,6 +1,10 @@
 package content
 
-import "testing"
+import (
+	"reflect"
+	"testing"
+	"time"
+)
 
 func TestAPrefixListHasTheUnionOnce(t *testing.T) {
 	first := prefixList(nil).with(map[digestPrefix]uint32{7: 0, 1 << 31: 0})
@@ -13,5 +17,19 @@ func TestAPrefixListHasTheUnionOnce(t *testing.T) {
 	}
 	if first.count() != 2 || both.count() != 4 {
 		t.Errorf("they have %d and %d prefixes", first.count(), both.count())
+	}
+}
+
+func TestOnlyAWholeRecentFileIsRead(t *testing.T) {
+	written := recentFile{closed: time.Unix(1700000000, 5), complete: true, touched: prefixList("abcd"), earlier: prefixList("efghijkl")}
+	stored := written.encode()
+
+	if read, isWhole := decodeRecentFile(stored); !isWhole || !reflect.DeepEqual(read, written) {
+		t.Errorf("it has read %+v", read)
+	}
+	for length := range len(stored) {
+		if _, isWhole := decodeRecentFile(stored[:length]); isWhole {
+			t.Errorf("%d of %d bytes count as whole", length, len(stored))
+		}
 	}
 }

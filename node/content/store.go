@@ -182,7 +182,7 @@ func Open(d datadir.Dir, cfg config.Config, logger *slog.Logger) (*Store, error)
 		return nil, err
 	}
 	store := NewStore(s, dropped)
-	store.inherit(d.Path("recent.json"))
+	store.inherit(d.Path("recent.bin"))
 	return store, nil
 }
 

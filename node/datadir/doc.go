@@ -6,7 +6,7 @@
 //	notified.json which findings were sent to the receiver of notifications
 //	seen.json     the last known state of the other members (SeenFile)
 //	upkeep.json   when a command without a daemon has cleaned up last
-//	recent.json   the content that the last runs have used; it exists only between two runs
+//	recent.bin    the content that the last runs have used; it exists only between two runs
 //	brief.lock    locked by a command that has started the service and will stop it
 //	drained       makes the daemon start drained; the Ansible role creates it
 //	lock          locked by the process that uses the directory
