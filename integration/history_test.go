@@ -230,9 +230,15 @@ func TestPublish(t *testing.T) {
 		t.Errorf("the same files once more: %+v", again)
 	}
 
-	for removed, warns := range map[string]bool{"routes.xml": true, "conf/routes.xml": false, "old.xml": false} {
+	for removed, want := range map[string]struct{ warns, advises bool }{
+		"routes.xml":      {warns: true, advises: true},
+		"old.xml":         {warns: true},
+		"conf/routes.xml": {},
+	} {
 		preview := n.ask("publish", "--to", "conf", "--remove", removed, "--dry-run")
-		if strings.Contains(preview.stderr, "you may mean --remove conf/routes.xml") != warns {
+		warns := strings.Contains(preview.stderr, "the tree has no "+removed)
+		advises := strings.Contains(preview.stderr, "you may mean --remove conf/routes.xml")
+		if warns != want.warns || advises != want.advises {
 			t.Errorf("--remove %s: %+v", removed, preview)
 		}
 	}

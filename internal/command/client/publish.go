@@ -266,18 +266,23 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 	return changes, nil
 }
 
-// warnOfMissedRemoval tells a user who has given --remove a path below --to, although it begins at the tree's root.
+// warnOfMissedRemoval tells a user who has given --remove a path that the tree lacks. That is no error, so that a job can run again.
 func (p *publisher) warnOfMissedRemoval(is *manifest.Manifest, path manifest.Path) {
-	meant, err := manifest.ParsePath(filepath.Join(p.To, string(path)))
-	if err != nil || !is.Entry(path).Absent() || is.Entry(meant).Absent() {
+	if !is.Entry(path).Absent() || p.publishes(path) {
 		return
 	}
+	warning := fmt.Sprintf("warning: the tree has no %s, so that is not removed", text.Path(string(path)))
 
-	isMoved := slices.ContainsFunc(p.files, func(f sourceFile) bool { return f.path == meant })
-	if !isMoved {
-		p.daemon.Notice(fmt.Sprintf("warning: the tree has no %s, so nothing is removed. "+
-			"--to does not apply to --remove; you may mean --remove %s", text.Path(string(path)), text.Quote(string(meant))))
+	meant, err := manifest.ParsePath(filepath.Join(p.To, string(path)))
+	if err == nil && !is.Entry(meant).Absent() && !p.publishes(meant) {
+		warning += ". --to does not apply to --remove; you may mean --remove " + text.Quote(string(meant))
 	}
+	p.daemon.Notice(warning)
+}
+
+// publishes reports whether the source has a path, or something below it.
+func (p *publisher) publishes(path manifest.Path) bool {
+	return slices.ContainsFunc(p.files, func(f sourceFile) bool { return f.path == path || f.path.Under(path) })
 }
 
 // accountsAbove returns the owner and the group of the nearest directory above p.
