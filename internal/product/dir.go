@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
-	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/internal/policy/oldfiles"
+	"github.com/gatesync/gatesync/internal/product/mounts"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/base/realpath"
-	"github.com/gatesync/gatesync/internal/mounts"
+	"github.com/gatesync/gatesync/internal/product/mounts"
 )
 
 // The link of the main tree leads nowhere, so only a look through it finds something missing.

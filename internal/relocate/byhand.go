@@ -8,7 +8,7 @@ import (
 	"io"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/mounts"
+	"github.com/gatesync/gatesync/internal/product/mounts"
 )
 
 // Strayed reports whether an operator or another program has switched the gateway's path between the

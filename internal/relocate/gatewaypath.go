@@ -17,8 +17,8 @@ import (
 	"github.com/gatesync/gatesync/internal/base/oldkernel"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/hook/sandbox"
-	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/internal/policy/quote"
+	"github.com/gatesync/gatesync/internal/product/mounts"
 	"github.com/gatesync/gatesync/vfs"
 )
 

@@ -3,7 +3,7 @@ package relocate
 import (
 	"path/filepath"
 
-	"github.com/gatesync/gatesync/internal/mounts"
+	"github.com/gatesync/gatesync/internal/product/mounts"
 	"github.com/gatesync/gatesync/vfs"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/await"
-	"github.com/gatesync/gatesync/internal/mounts"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/policy/repair"
+	"github.com/gatesync/gatesync/internal/product/mounts"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/syncer/loop"
