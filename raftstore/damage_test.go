@@ -57,7 +57,7 @@ func replay(t testing.TB, dir string) (state []byte, err error) {
 	s := &Store{cfg: Config{Dir: dir}, logger: slog.New(slog.DiscardHandler), disk: d}
 	kept := &snapshots{SnapshotStore: files, dir: dir, logger: s.logger, renew: func() {}}
 	f := &fsm{machine: machine.NewMachine(), moved: func(bool) {}}
-	restored := kept.restoreNewest(f, false)
+	restored := kept.restoreNewest(f, true) // a single command verifies least
 	if err := s.whole(kept, restored); err != nil {
 		return nil, promised(err)
 	}

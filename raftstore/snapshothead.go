@@ -20,7 +20,8 @@ import (
 
 // This file lets a start read its snapshot only once, because a node that runs from cron starts all the time.
 // Raft's checksum takes a slow pass of its own. Two sums beside the snapshot make it needless: one of the head,
-// which is all that Peek reads, and one of the whole file, which is verified while the machine reads it.
+// which is all that Peek reads, and one of the whole file, on which a single command relies. A daemon verifies the
+// snapshot's own digest instead.
 // Whatever goes wrong here, the start goes on with Raft's checksum.
 
 const (
@@ -166,7 +167,8 @@ func (s *snapshots) restoreNewest(f *fsm, brief bool) *raft.SnapshotMeta {
 
 	whole := io.NopCloser(io.MultiReader(bytes.NewReader(newest.verified), newest.rest))
 	if brief {
-		whole = logformat.OwnSnapshot{ReadCloser: whole, Reopen: newest.reopen}
+		setAside := func(why error) { s.setAside(newest.meta.ID, why) }
+		whole = logformat.OwnSnapshot{ReadCloser: whole, Reopen: newest.reopen, SetAside: setAside}
 	}
 	if f.Restore(whole) != nil {
 		return nil

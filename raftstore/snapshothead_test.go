@@ -66,6 +66,7 @@ func TestOnlyAWholeSnapshotIsRestoredInOnePass(t *testing.T) {
 		"it is whole":                   {change: func(string) error { return nil }, restored: true},
 		"an older version made it":      {change: func(dir string) error { return os.Remove(dir + "/state.sums") }},
 		"the sums are torn":             {change: func(dir string) error { return os.Truncate(dir+"/state.sums", 5) }},
+		"the sum has another bit":       {change: func(dir string) error { return flipByte(dir+"/state.sums", -1) }},
 		"its index has another bit":     {change: func(dir string) error { return flipByte(dir+"/state.bin", lastByteOfIndex) }, damaged: 1},
 		"an old commit has another bit": {change: func(dir string) error { return flipInOldCommit(dir + "/state.bin") }, damaged: 1},
 		"its digest has another bit":    {change: func(dir string) error { return flipByte(dir+"/state.bin", -1) }, damaged: 1},
@@ -121,6 +122,34 @@ func TestSkippedCommitsOutliveTheirSnapshot(t *testing.T) {
 	if commits := len(f.machine.History("", 0, 0)); commits != longPastRevisions {
 		t.Errorf("the history has %d commits", commits)
 	}
+}
+
+func TestDamageAfterTheStartEndsOnlyASingleCommand(t *testing.T) {
+	t.Parallel()
+	original := longPast(t)
+	for _, brief := range []bool{true, false} {
+		kept, newestDir, olderDir := copyOfSnapshots(t, original)
+		f := &fsm{machine: machine.NewMachine(), moved: func(bool) {}}
+		if kept.restoreNewest(f, brief) == nil {
+			t.Fatal("the snapshot is not restored")
+		}
+		if err := flipInOldCommit(newestDir + "/state.bin"); err != nil {
+			t.Fatal(err)
+		}
+
+		if ended := historyPanics(f.machine); ended != brief {
+			t.Errorf("brief is %t: it has ended is %t", brief, ended)
+		}
+		if usesOlder := kept.newestMeta().ID == filepath.Base(olderDir); usesOlder != brief {
+			t.Errorf("brief is %t: the next start uses the older snapshot is %t", brief, usesOlder)
+		}
+	}
+}
+
+func historyPanics(m *machine.Machine) (panics bool) {
+	defer func() { panics = recover() != nil }()
+	m.History("", 0, 0)
+	return false
 }
 
 // copyOfSnapshots copies a log with two snapshots, and returns their directories.

@@ -83,11 +83,11 @@ func (s *state) since(after manifest.Revision) ([]keptCommit, bool) {
 	if after >= s.revision {
 		return nil, true
 	}
-	if after+1 >= s.below && after+1 < s.firstDecoded() {
-		s.readSkipped()
-	}
 	if after+1 < s.below {
 		return nil, false
+	}
+	if after+1 < s.firstDecoded() {
+		s.readSkipped()
 	}
 	return s.history[after+1-s.firstDecoded():], true
 }

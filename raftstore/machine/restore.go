@@ -30,7 +30,7 @@ var ErrSnapshot = errors.New("unusable snapshot")
 func (m *Machine) Restore(in io.Reader) error {
 	fresh := stateRestorer{state: newState(), authors: manifest.Authors{}}
 	if own, isOwn := in.(logformat.OwnSnapshot); isOwn {
-		fresh.reopen = own.Reopen
+		fresh.own = &own
 	}
 	if err := fresh.read(in); err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
@@ -47,12 +47,12 @@ type stateRestorer struct {
 	state
 	tree    *tree // the tree of the nodes that follow
 	authors manifest.Authors
-	reopen  func() (*io.SectionReader, error) // nil unless it is a logformat.OwnSnapshot
+	own     *logformat.OwnSnapshot // nil for any other
 }
 
 func (r *stateRestorer) read(from io.Reader) error {
 	in := newSnapshotReader(from)
-	unpromised.Of(in.Reader).SelfChecking = r.reopen != nil
+	unpromised.Of(in.Reader).SelfChecking = r.own != nil
 	first, err := in.next()
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (r *stateRestorer) read(from io.Reader) error {
 		return err
 	}
 	add := func(rec *pb.SnapshotRecord) error {
-		if r.reopen != nil && rec.GetCommit() != nil && r.hasOlderCommits() {
+		if r.own != nil && rec.GetCommit() != nil && r.hasOlderCommits() {
 			return r.skipOlder(in)
 		}
 		return r.record(rec)

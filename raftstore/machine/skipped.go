@@ -19,6 +19,7 @@ const decodedAtStart = maxTakeBackSearch
 // skippedCommits are the oldest commits of the history, which are only in a snapshot.
 type skippedCommits struct {
 	snapshot *io.SectionReader
+	setAside func(why error)
 	count    manifest.Revision
 }
 
@@ -27,23 +28,23 @@ func (r *stateRestorer) hasOlderCommits() bool { return r.firstDecoded()+decoded
 
 // skipOlder passes over the commits that are not among the newest ones. The first of them has been read.
 func (r *stateRestorer) skipOlder(in snapshotReader) error {
-	snapshot, err := r.reopen()
+	snapshot, err := r.own.Reopen()
 	if err != nil {
 		return err
 	}
 
 	firstKept := r.revision - decodedAtStart + 1
-	r.skipped = skippedCommits{snapshot: snapshot, count: firstKept - r.below}
+	r.skipped = skippedCommits{snapshot: snapshot, setAside: r.own.SetAside, count: firstKept - r.below}
 	return unpromised.Of(in.Reader).Skip(uint64(r.skipped.count - 1))
 }
 
 // firstDecoded returns the revision with which state.history begins.
 func (s *state) firstDecoded() manifest.Revision { return s.below + s.skipped.count }
 
-// readSkipped completes the history. If a commit is malformed although the snapshot's digest is right, it begins after the skipped ones.
+// readSkipped completes the history.
 //
-// The start has verified the same open file moments ago. If the disk fails now, the command must end at once:
-// without these commits, the machine could answer an entry in another way than the other nodes. The next start replaces the snapshot.
+// The start has verified the same open file moments ago. If it is unusable now, the process must end at once:
+// without these commits, the machine could answer an entry in another way than the other nodes.
 func (s *state) readSkipped() {
 	if s.skipped.count == 0 {
 		return
@@ -51,27 +52,26 @@ func (s *state) readSkipped() {
 
 	older, err := s.decodeSkipped()
 	if err != nil {
-		panic(fmt.Errorf("%w: it was whole when this command began; check the disk, and run the command again: %w", ErrSnapshot, err))
+		s.skipped.setAside(err)
+		panic(fmt.Errorf("%w: it seemed whole when this command began; check the disk, and run the command again: %w", ErrSnapshot, err))
 	}
-
-	if manifest.Revision(len(older)) == s.skipped.count {
-		s.history = slices.Concat(older, s.history)
-	} else {
-		s.below = s.firstDecoded()
-	}
+	s.history = slices.Concat(older, s.history)
 	s.skipped = skippedCommits{}
 }
 
-// decodeSkipped returns the skipped commits up to the first malformed one.
 func (s *state) decodeSkipped() ([]keptCommit, error) {
-	older := stateRestorer{state: state{trees: s.trees, below: s.below, revision: s.firstDecoded() - 1}, authors: manifest.Authors{}}
+	older := stateRestorer{state: state{trees: s.trees, below: s.below, revision: s.revision}, authors: manifest.Authors{}}
 	in := newSnapshotReader(io.NewSectionReader(s.skipped.snapshot, 0, s.skipped.snapshot.Size()))
 
 	err := in.each(func(record *pb.SnapshotRecord) error {
-		if commit := record.GetCommit(); commit != nil {
-			_ = older.addCommit(commit) // it refuses each commit that is not the next one that was skipped
+		revision := manifest.Revision(record.GetCommit().GetRevision()) // 0 for any other record
+		if isSkipped := revision >= s.below && revision < s.firstDecoded(); isSkipped {
+			return older.addCommit(record.GetCommit())
 		}
 		return nil
 	})
+	if err == nil && manifest.Revision(len(older.history)) != s.skipped.count {
+		err = fmt.Errorf("it has %d of %d old commits", len(older.history), s.skipped.count)
+	}
 	return older.history, err
 }

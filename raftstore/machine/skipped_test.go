@@ -31,7 +31,8 @@ func startedFrom(t *testing.T, snapshot []byte) *Machine {
 	m := NewMachine()
 	file := bytes.NewReader(snapshot)
 	reopen := func() (*io.SectionReader, error) { return io.NewSectionReader(file, 0, file.Size()), nil }
-	if err := m.Restore(logformat.OwnSnapshot{ReadCloser: io.NopCloser(file), Reopen: reopen}); err != nil {
+	own := logformat.OwnSnapshot{ReadCloser: io.NopCloser(file), Reopen: reopen, SetAside: func(error) {}}
+	if err := m.Restore(own); err != nil {
 		t.Fatal(err)
 	}
 	return m
@@ -89,28 +90,22 @@ func TestSkippedCommitsAreTrimmedLikeOthers(t *testing.T) {
 	}
 }
 
-func TestAMalformedSkippedCommitOnlyShortensTheHistory(t *testing.T) {
-	malformed := restored(t, longSnapshot(t))
-	malformed.history[3] = malformed.history[4]
-	m := startedFrom(t, snapshotOf(t, malformed))
-
-	if _, whole := m.Since(m.Trees()[0].Name, 0); whole {
-		t.Error("the history is called whole")
-	}
-	if got := len(m.History("", 0, 0)); got != decodedAtStart || m.Oldest() != olderCommits+1 {
-		t.Errorf("it has %d commits from %d", got, m.Oldest())
+func TestASkippedCommitThatCannotBeReadEndsTheCommand(t *testing.T) {
+	whole := longSnapshot(t)
+	for name, replace := range map[string]func(history []keptCommit){
+		"one is twice there": func(history []keptCommit) { history[3] = history[4] },
+		"the last is absent": func(history []keptCommit) { history[olderCommits-1] = history[olderCommits] },
+	} {
+		malformed := restored(t, whole)
+		replace(malformed.history)
+		if err := panicOf(startedFrom(t, snapshotOf(t, malformed)).readSkipped); !errors.Is(err, ErrSnapshot) {
+			t.Errorf("%s: it has ended with %v", name, err)
+		}
 	}
 }
 
-func TestASnapshotThatChangesAfterTheStartEndsTheCommand(t *testing.T) {
-	snapshot := longSnapshot(t)
-	m := startedFrom(t, snapshot)
-	snapshot[len(snapshot)/2] ^= 1
-
-	defer func() {
-		if err, _ := recover().(error); !errors.Is(err, ErrSnapshot) {
-			t.Errorf("it has ended with %v", err)
-		}
-	}()
-	m.History("", 0, 0)
+func panicOf(fn func()) (err error) {
+	defer func() { err, _ = recover().(error) }()
+	fn()
+	return nil
 }

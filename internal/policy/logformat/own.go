@@ -8,4 +8,6 @@ type OwnSnapshot struct {
 
 	// Reopen returns the machine's part of the snapshot again. That stays readable even after the snapshot is removed.
 	Reopen func() (*io.SectionReader, error)
+	// SetAside keeps later starts from using the snapshot.
+	SetAside func(why error)
 }
