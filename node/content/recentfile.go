@@ -3,6 +3,7 @@ package content
 import (
 	"cmp"
 	"encoding/binary"
+	"hash/crc32"
 	"maps"
 	"os"
 	"slices"
@@ -22,7 +23,7 @@ type recentFile struct {
 	touched, earlier prefixList
 }
 
-// recentHead begins the file, and the two lists follow it.
+// recentHead begins the file. The two lists follow it, and then a checksum, because the file is not flushed.
 type recentHead struct {
 	Closed           int64 // in Unix nanoseconds
 	Complete         bool
@@ -32,13 +33,30 @@ type recentHead struct {
 func (f recentFile) encode() []byte {
 	head := recentHead{Closed: f.closed.UnixNano(), Complete: f.complete, Touched: uint32(len(f.touched)), Earlier: uint32(len(f.earlier))}
 	encoded, _ := binary.Append(nil, binary.BigEndian, head) // it fails only for a type without a fixed size
-	return slices.Concat(encoded, f.touched, f.earlier)
+	return withChecksum(slices.Concat(encoded, f.touched, f.earlier))
+}
+
+func withChecksum(content []byte) []byte {
+	return binary.BigEndian.AppendUint32(content, crc32.ChecksumIEEE(content))
+}
+
+func cutChecksum(stored []byte) (content []byte, isRight bool) {
+	if len(stored) < crc32.Size {
+		return nil, false
+	}
+	content = stored[:len(stored)-crc32.Size]
+	return content, crc32.ChecksumIEEE(content) == binary.BigEndian.Uint32(stored[len(content):])
 }
 
 func decodeRecentFile(stored []byte) (f recentFile, isWhole bool) {
+	content, isRight := cutChecksum(stored)
+	if !isRight {
+		return recentFile{}, false
+	}
+
 	var head recentHead
-	headSize, err := binary.Decode(stored, binary.BigEndian, &head)
-	lists := stored[headSize:]
+	headSize, err := binary.Decode(content, binary.BigEndian, &head)
+	lists := content[headSize:]
 	if err != nil || int64(len(lists)) != int64(head.Touched)+int64(head.Earlier) {
 		return recentFile{}, false
 	}

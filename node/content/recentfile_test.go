@@ -2,6 +2,7 @@ package content
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 )
@@ -30,6 +31,13 @@ func TestOnlyAWholeRecentFileIsRead(t *testing.T) {
 	for length := range len(stored) {
 		if _, isWhole := decodeRecentFile(stored[:length]); isWhole {
 			t.Errorf("%d of %d bytes count as whole", length, len(stored))
+		}
+	}
+	for i := range stored {
+		damaged := slices.Clone(stored)
+		damaged[i] ^= 1
+		if _, isWhole := decodeRecentFile(damaged); isWhole {
+			t.Errorf("another bit in byte %d is not noticed", i)
 		}
 	}
 }
