@@ -40,6 +40,7 @@ type publisher struct {
 	files   []sourceFile
 	skipped []sourceFile // the links out of the tree that this node has already
 	mirrors []sourceFile // the directories that the arguments name, in which Delete applies
+	planned bool         // a plan after a lost race repeats no warning
 }
 
 // Publish prepares the edit that puts files and directories into a tree.
@@ -224,9 +225,13 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 	}
 	want := is.Clone()
 	for _, path := range p.in.Paths {
-		p.warnOfMissedRemoval(is, path)
+		if !p.planned {
+			p.warnOfMissedRemoval(is, path)
+		}
 		clearFolder(want, path)
 	}
+	p.planned = true
+
 	if p.Delete {
 		for _, dir := range p.mirrors {
 			clearFolder(want, dir.path)
