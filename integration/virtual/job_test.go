@@ -145,7 +145,7 @@ func (j job) runInOwnProcess(t *testing.T, schedule uint64, run func(*exec.Cmd) 
 
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run", only, "-schedule", fmt.Sprint(schedule), "-keep", *keep)
 	cmd.Args = append(cmd.Args, j.flags...)
-	cmd.Env = append(os.Environ(), vhost.ReplayVariable+"="+name, resultVariable+"="+resultFile)
+	cmd.Env = append(os.Environ(), vhost.ReplayVariable+"="+name, resultVariable+"="+resultFile, "TZ=UTC")
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := run(cmd); err != nil {
