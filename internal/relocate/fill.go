@@ -93,7 +93,8 @@ func (m *Mover) fill(ctx context.Context, dir string, shared manifest.Subtrees, 
 	if err = errors.Join(err, m.saveUnswept(dir)); err != nil {
 		return err
 	}
-	if err := m.journal.updatePlace(dir, func(p *Place) { p.Followed, p.Remote = false, mounts.IsRemote(dir) || p.Submounts != "" }); err != nil {
+	unfollow := func(p *Place) { p.Followed, p.Remote = false, mounts.IsRemote(dir) || p.Submounts != "" }
+	if err := m.journal.updatePlace(dir, unfollow); err != nil {
 		return err
 	}
 	c, err := m.openCopy(dir, gate, true)
