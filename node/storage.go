@@ -261,7 +261,7 @@ func (n *storage) openLog() (err error) {
 
 	n.log, err = raftstore.Open(cfg)
 	if err != nil {
-		return fmt.Errorf("open the log: %w", err)
+		return err // it names the log
 	}
 	n.onClose(n.log.Close)
 	n.startRevision = n.log.Revision()

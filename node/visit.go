@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/base/unpromised"
 	"github.com/gatesync/gatesync/internal/linkstate"
 	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/remote"
@@ -50,7 +51,7 @@ type VisitOptions struct {
 	Version  string
 	Logger   *slog.Logger // nil: silent
 	Launcher string       // see Options
-	// Notice tells the user that the answer may be out of date. It may be nil.
+	// Notice tells the user that the answer may be out of date, or that the disk has damaged a file. It may be nil.
 	Notice func(message string)
 	// Repeatable lets the command begin again if the node has to give up its log for the cluster's.
 	Repeatable bool
@@ -107,6 +108,8 @@ func runFor(ctx context.Context, cfg config.Config, o VisitOptions, work func(co
 	if err != nil {
 		return err
 	}
+	n.noticeDamage(o)
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	ran := make(chan error, 1)
 	go func() {
@@ -121,7 +124,23 @@ func runFor(ctx context.Context, cfg config.Config, o VisitOptions, work func(co
 		err = cause // the node failed first, and err is only a result of that
 	}
 	cancel(nil)
-	return cmp.Or(err, <-ran)
+
+	err = cmp.Or(err, <-ran)
+	if err != nil && n.lineage.AwaitsRestart() {
+		return errRestored
+	}
+	return err
+}
+
+var errRestored = errors.New("this node's data directory was restored from an older state, so the other members refuse it: " +
+	"run `gatesync resync` or start the daemon, and then repeat this command")
+
+// noticeDamage tells of the snapshots that the start has set aside, because a single command has no log.
+func (n *Node) noticeDamage(o VisitOptions) {
+	if damaged := unpromised.Of(n.log).SetAside; o.Notice != nil && len(damaged) > 0 {
+		o.Notice("warning: check the disk: a snapshot of the log was damaged. Nothing is lost, because another one and the log replace it: " +
+			strings.Join(lists.Map(damaged, text.Path), ", "))
+	}
 }
 
 // reachCluster waits for the cluster as far as the command needs it.

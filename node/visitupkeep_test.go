@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -129,6 +130,79 @@ func TestARunCompactsTheLog(t *testing.T) {
 		cron.resync()
 		if err := cron.reads("a.xml", "after the snapshot\n"); err != nil || snapshots() != before+1 {
 			t.Errorf("the next run has %d snapshots, and reads: %v", snapshots(), err)
+		}
+	})
+}
+
+// visit runs a command without a daemon, and returns its notices.
+func (g *gateway) visit(o VisitOptions) (notices []string, err error) {
+	o.Notice = func(message string) { notices = append(notices, message) }
+	err = Visit(g.t.Context(), g.cfg, o, func(context.Context, pb.LocalClient) error { return nil })
+	return notices, err
+}
+
+func TestARunReportsAndReplacesADamagedSnapshot(t *testing.T) {
+	vhost.Parallel(t, func(t testing.TB) {
+		g := trio(t)
+		cron := g[2]
+		cron.stop()
+		for range 1100 {
+			g[0].token(time.Millisecond, 1) // one entry each
+			time.Sleep(2 * time.Millisecond)
+		}
+		cron.resync()
+
+		snapshots := filepath.Join(datadir.Dir(cron.cfg.DataDir).Raft(), "snapshots", "*", "state.bin")
+		found, err := filepath.Glob(snapshots)
+		if err != nil || len(found) != 2 {
+			t.Fatalf("the snapshots are %q: %v", found, err)
+		}
+		if err := os.Truncate(found[1], 100); err != nil {
+			t.Fatal(err)
+		}
+
+		for _, warnings := range []int{1, 0} {
+			notices, err := cron.visit(VisitOptions{})
+			if err != nil || strings.Count(strings.Join(notices, "\n"), "check the disk") != warnings {
+				t.Errorf("want %d warnings, got %q: %v", warnings, notices, err)
+			}
+			if found, err := filepath.Glob(snapshots); err != nil || len(found) != 2 {
+				t.Errorf("the snapshots are %q: %v", found, err)
+			}
+		}
+	})
+}
+
+func TestACommandOnARestoredNodeAdvisesAResync(t *testing.T) {
+	vhost.Parallel(t, func(t testing.TB) {
+		cron := trio(t)[2]
+		cron.cfg.Listen = cron.address() // at another address it would be a copy
+		cron.stop()
+		resync := func() {
+			t.Helper()
+			if _, err := cron.visit(VisitOptions{Repeatable: true}); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		backup := filepath.Join(t.TempDir(), "backup")
+		if err := os.CopyFS(backup, os.DirFS(cron.cfg.DataDir)); err != nil {
+			t.Fatal(err)
+		}
+		resync()
+		resync()
+		if err := errors.Join(os.RemoveAll(cron.cfg.DataDir), os.Rename(backup, cron.cfg.DataDir)); err != nil {
+			t.Fatal(err)
+		}
+
+		for _, o := range []VisitOptions{{ReadOnly: true, Cluster: ClusterPreferred}, {}} {
+			if _, err := cron.visit(o); !errors.Is(err, errRestored) {
+				t.Errorf("read-only is %t: %v", o.ReadOnly, err)
+			}
+		}
+		resync()
+		if _, err := cron.visit(VisitOptions{ReadOnly: true}); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -14,10 +14,11 @@ const briefSnapshotThreshold = 512
 const briefTrailingLogs = 64
 
 type storeExtra = unpromised.Fields[struct {
-	Compact func() error // see compactIfDue
+	Compact  func() error // see compactIfDue
+	SetAside []string     // where the start has put damaged snapshots
 }]
 
-// compactIfDue makes a snapshot and removes old entries, if enough have followed the last snapshot.
+// compactIfDue makes a snapshot and removes old entries, if enough have followed the last snapshot, or damage has left only one.
 // It is for a node that runs too briefly for Raft's own timer.
 func (s *Store) compactIfDue() error {
 	snapshots, err := s.kept.SnapshotStore.List() // the newest first
@@ -30,7 +31,9 @@ func (s *Store) compactIfDue() error {
 	}
 
 	threshold := min(briefSnapshotThreshold, s.cfg.Tuning.SnapshotThreshold)
-	if s.fsm.applied.Load() < compacted+threshold {
+	applied := s.fsm.applied.Load()
+	lacksSpare := len(snapshots) == 1 && applied > compacted && s.kept.hasSetAside()
+	if applied < compacted+threshold && !lacksSpare {
 		return nil
 	}
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/unpromised"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/sealed"
@@ -72,6 +73,7 @@ func (s *Store) whole(kept *snapshots, restored *raft.SnapshotMeta) error {
 		gap = fmt.Errorf("a snapshot reached up to entry %d, and snapshot and log now end with %d", last, max(newest, end))
 	case len(damaged) > 0:
 		s.logger.Warn("an older snapshot and the log replace the damaged snapshot", "snapshot", newest, "log_from", first, "log_to", end)
+		unpromised.In(&s.storeExtra).SetAside = lists.Map(damaged, kept.placeAside)
 	}
 	if gap == nil && end > 0 && end < newest {
 		// A crash came between the installation of a snapshot and the removal of the entries before

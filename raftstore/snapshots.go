@@ -229,9 +229,20 @@ func ageOf(name string) (age []uint64) {
 	return age
 }
 
+// placeAside returns where setAside puts the snapshot with some id or directory.
+func (s *snapshots) placeAside(snapshot string) string {
+	return filepath.Join(s.dir, damagedDir, filepath.Base(snapshot))
+}
+
+// hasSetAside reports whether a snapshot was ever found damaged.
+func (s *snapshots) hasSetAside() bool {
+	_, err := os.Stat(filepath.Join(s.dir, damagedDir))
+	return err == nil
+}
+
 // setAside moves a damaged snapshot to damagedDir.
 func (s *snapshots) setAside(id string, why error) {
-	from, to := filepath.Join(s.dir, snapshotDir, id), filepath.Join(s.dir, damagedDir, id)
+	from, to := filepath.Join(s.dir, snapshotDir, id), s.placeAside(id)
 	err := os.MkdirAll(filepath.Dir(to), 0o700)
 	if err == nil {
 		err = os.Rename(from, to)

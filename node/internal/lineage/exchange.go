@@ -164,8 +164,12 @@ func (g *Guard) meet(c contact, proven, refused bool) error {
 	}
 	run, last := g.node.Instance, theirs.Run
 	older := run.Start <= last.Start || run.Last < last.Index || run.Term < last.Term
+	isRestored := refused && older && c.verdict == agreed
 	mayRestart := !g.node.Visit || g.node.Repeatable
-	if refused && older && c.verdict == agreed && mayRestart {
+	if isRestored && !mayRestart {
+		g.awaitsRestart.Store(true)
+	}
+	if isRestored && mayRestart {
 		g.restored.CompareAndSwap(nil, &restoredError{meeting: c.meeting})
 		g.news.Send()
 	}

@@ -78,6 +78,8 @@ type Guard struct {
 	overrules atomic.Uint64  // see Overrules
 	news      wait.Broadcast // of a meeting or an order
 
+	awaitsRestart atomic.Bool // see AwaitsRestart
+
 	mu         sync.Mutex
 	contacts   map[cluster.NodeID]contact
 	calling    map[string]bool // by address
@@ -114,6 +116,10 @@ func (g *Guard) Open(n Node) {
 
 // MayLead reports whether the node knows of no better log. An only voter asks the others first.
 func (g *Guard) MayLead() bool { return g.mayLead.Load() && g.restored.Load() == nil }
+
+// AwaitsRestart reports whether the members refuse this node only because it was restored, and its command cannot begin again.
+// A daemon or a resync would rejoin.
+func (g *Guard) AwaitsRestart() bool { return g.awaitsRestart.Load() }
 
 // Superseded returns why the node must not be ready, or "".
 func (g *Guard) Superseded() string {
