@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/system"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -31,22 +32,39 @@ func LinkedFolders(t config.Tree, all []config.Tree) (found []string) {
 	return found
 }
 
+// LinksInto returns the tree of a polling gateway that reads folders of t through links, and these links.
+func LinksInto(t config.Tree, all []config.Tree) (config.Tree, []kind.Link) {
+	for _, main := range all {
+		if main.Name == t.Name || !Polls(main) || t.Preset != "" && t.Preset != main.Preset {
+			continue
+		}
+
+		var links []kind.Link
+		for p, target := range linksToFolders(main) {
+			if folder, isInTree := folderIn(t, target); isInTree {
+				links = append(links, kind.Link{Path: filepath.Join(cmp.Or(main.Link, main.Path), string(p)), Folder: folder})
+			}
+		}
+		if len(links) > 0 {
+			return main, links
+		}
+	}
+	return config.Tree{}, nil
+}
+
 // WithLinkedGateway gives a tree without hooks the preset and the hooks of a polling gateway that reads it through a link.
 // It reports whether there is one.
 func WithLinkedGateway(t config.Tree, all []config.Tree) (config.Tree, bool) {
-	for _, main := range all {
-		isFree := !HasHooks(t) && (t.Preset == "" || t.Preset == main.Preset)
-		if !isFree || main.Name == t.Name || !Polls(main) || main.Hooks.Check == "" {
-			continue
-		}
-		for _, target := range linksToFolders(main) {
-			if hasFolder(t, target) {
-				t.Preset, t.Owner, t.Hooks = main.Preset, cmp.Or(t.Owner, main.Owner), main.Hooks
-				return t, true
-			}
-		}
+	if HasHooks(t) {
+		return t, false
 	}
-	return t, false
+
+	main, _ := LinksInto(t, all)
+	if main.Hooks.Check == "" {
+		return t, false
+	}
+	t.Preset, t.Owner, t.Hooks = main.Preset, cmp.Or(t.Owner, main.Owner), main.Hooks
+	return t, true
 }
 
 // TreeBehind returns the tree that has the folder to which a link of the tree own leads, or "" if no other one has.
@@ -60,8 +78,18 @@ func TreeBehind(link, own string, all []config.Tree) string {
 }
 
 func hasFolder(t config.Tree, folder string) bool {
+	_, isInTree := folderIn(t, folder)
+	return isInTree
+}
+
+// folderIn returns the path in a tree of a folder on this machine, and reports whether the tree has it.
+func folderIn(t config.Tree, folder string) (manifest.Path, bool) {
 	dir, err := vfs.Pass(vfs.NewGate(t.Path), "stat", func() (string, error) { return system.Resolved(t.Path), nil }, nil)
-	return err == nil && system.IsBelow(dir, folder)
+	inTree, isInTree := system.Below(dir, folder)
+	if inTree == "." {
+		inTree = ""
+	}
+	return manifest.Path(inTree), err == nil && isInTree
 }
 
 // linksToFolders returns the links of a tree that lead to directories, each with that directory.

@@ -23,10 +23,18 @@ func RolloutOf(t config.Tree) config.Rollout {
 	return r
 }
 
-// ShortRollout returns the rule rollout.short for a new tree, or "".
-func ShortRollout(preset, dir string) string {
-	if gateway, ok := Named(preset).(kind.Judging); ok {
-		return gateway.ShortRollout(dir)
+// ShortRollout returns the rule rollout.short for a new tree among those of a node, or "".
+func ShortRollout(t config.Tree, all []config.Tree) string {
+	gateway, ok := Named(t.Preset).(kind.Judging)
+	if !ok {
+		return ""
+	}
+	if short := gateway.ShortRollout(t.Path); short != "" {
+		return short
+	}
+
+	if _, links := LinksInto(t, all); len(links) > 0 {
+		return gateway.ShortRollout(links[0].Path)
 	}
 	return ""
 }

@@ -14,8 +14,11 @@ import (
 type Followed struct {
 	Name   string
 	Self   string   // this node's id
+	Dir    string   // where the tree's files are now
 	Paths  []string // under which the gateway may know the tree's directory
 	Ignore *manifest.Ignore
+	// Links returns those through which the gateway reads folders of the tree. It searches the other trees, and may be nil.
+	Links func() []Link
 	// Delay is how long the gateway gets for a change that it does not confirm.
 	Delay time.Duration
 	// Use lends the tree's directory to a function. It fails while the directory is lost.
@@ -32,4 +35,10 @@ type Followed struct {
 	Load   func() (json.RawMessage, error)
 	Save   func(json.RawMessage) error
 	Logger *slog.Logger
+}
+
+// Link is a symbolic link in the tree of a gateway that leads into another tree.
+type Link struct {
+	Path   string        // of the link, on this machine
+	Folder manifest.Path // to which it leads in the other tree
 }

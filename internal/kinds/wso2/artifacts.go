@@ -61,6 +61,7 @@ func (s *scan) run(paths []manifest.Path) error {
 		return nil
 	}
 
+	s.ledger.Layout.Links = nil
 	if err := s.dir(""); err != nil {
 		return err
 	}
@@ -102,6 +103,8 @@ func (s *scan) dir(dir manifest.Path) error {
 		case s.seen[p]:
 		case e.Stat.Kind == manifest.Dir && s.ledger.Layout.LeadsToArtifacts(p):
 			err = s.dir(p)
+		case e.Stat.Kind == manifest.Symlink && s.ledger.Layout.LeadsToArtifacts(p):
+			s.ledger.Layout.Links = append(s.ledger.Layout.Links, p)
 		case s.ledger.Layout.KindOf(p) != "":
 			err = s.file(p)
 		}

@@ -30,13 +30,18 @@ func saveInterval(files int) time.Duration {
 	return max(time.Minute, time.Duration(files)*15*time.Millisecond)
 }
 
-// Follow returns the reader of wso2carbon.log for a tree in the product's directory.
+// Follow returns the reader of wso2carbon.log for a tree in the product's directory, or one to which links lead from there.
 func (Gateway) Follow(t kind.Followed) artifact.Follower {
 	for _, dir := range t.Paths {
 		if home := product.Of("wso2", dir).Home; home != "" {
-			return newFollower(t, home, filepath.Clean(dir))
+			dir = filepath.Clean(dir)
+			return newFollower(t, home, dir, deployer.LayoutAt(strings.TrimPrefix(dir, home+"/")))
 		}
 	}
+	if home, layout := layoutBehindLinks(t); home != "" {
+		return newFollower(t, home, t.Dir, layout)
+	}
+
 	if t.Name == carbon.UserStoresTree { // `up` has named the folder to which a link leads
 		return artifact.Delay{Time: t.Delay, Why: "the gateway's log does not tell about user stores"}
 	}
@@ -50,6 +55,22 @@ func (Gateway) Follow(t kind.Followed) artifact.Follower {
 	}
 }
 
+// layoutBehindLinks returns the product from which links lead into a tree, and what it reads there. Without one it returns "".
+func layoutBehindLinks(t kind.Followed) (home string, layout deployer.Layout) {
+	if t.Links == nil {
+		return "", layout
+	}
+
+	for _, link := range t.Links() {
+		own := product.Of("wso2", link.Path).Home
+		home = cmp.Or(home, own)
+		if own != "" && own == home {
+			layout.Parts = append(layout.Parts, deployer.Part{Folder: link.Folder, Inside: strings.TrimPrefix(link.Path, home+"/")})
+		}
+	}
+	return home, layout
+}
+
 func isRegistry(dir string) bool { return filepath.Base(dir) == carbon.RegistryDir }
 
 // follower brings the log and the files of one tree to a deployer.Ledger, and carries out its offers.
@@ -57,7 +78,7 @@ type follower struct {
 	tree   kind.Followed
 	dir    string
 	mount  *vfs.Gate
-	layout deployer.Layout // without Real
+	layout deployer.Layout // without Real and Links
 
 	mu           longlock.Mutex
 	settings     settings
@@ -98,14 +119,13 @@ type stored struct {
 	Realms   realms.Book      `json:"realms,omitzero"`
 }
 
-func newFollower(t kind.Followed, home, dir string) *follower {
-	f := &follower{tree: t, dir: dir, mount: vfs.NewGate(dir), log: newLogReader(home, t.Proc)}
+func newFollower(t kind.Followed, home, dir string, layout deployer.Layout) *follower {
+	f := &follower{tree: t, dir: dir, layout: layout, mount: vfs.NewGate(dir), log: newLogReader(home, t.Proc)}
 	f.settings = settings{home: home, timers: carbon.StockTimers}
 	f.facts.Now = time.Now().Add(-1)
 	f.commits.self = t.Self
 	f.saves.began = f.facts.Now
 	f.sightings = map[manifest.Path]sighting{}
-	f.layout = deployer.Layout{Inside: strings.TrimPrefix(dir, home+"/")}
 	f.ledger = deployer.NewLedger(f.layout, t.Delay)
 
 	earlier := stored{Ledger: deployer.NewLedger(f.layout, t.Delay)}

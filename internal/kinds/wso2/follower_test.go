@@ -206,7 +206,7 @@ func TestNames(t *testing.T) {
 			p = "carbonapps/a.car"
 		}
 
-		s := scan{ledger: deployer.NewLedger(deployer.Layout{Inside: carbon.ServerDir}, 0)}
+		s := scan{ledger: deployer.NewLedger(deployer.LayoutAt(carbon.ServerDir), 0)}
 		got, err := s.read(p, strings.NewReader(c.content), int64(len(c.content)))
 		if got.Name != c.want || got.Digest != manifest.DigestOf([]byte(c.content)).String() || err != nil {
 			t.Errorf("%.40q has the name %q, the digest %s and the error %v", c.content, got.Name, got.Digest, err)

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/deployer"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
 )
 
 func TestAMateHasFiveSecondsToClaimADeletion(t *testing.T) {
 	i := newInstallation(t)
 	i.start()
-	f := newFollower(i.tree, i.home, i.home+"/repository/deployment/server")
+	f := newFollower(i.tree, i.home, i.home+"/"+carbon.ServerDir, deployer.LayoutAt(carbon.ServerDir))
 	f.settings.product.Log = carbon.SynapseLog // the installation names no product
 	deletion, mates, seen := artifact.Difference{Path: apiFile}, []*artifact.Summary{{}}, time.Now()
 

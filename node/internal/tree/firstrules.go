@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/checkout"
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
@@ -23,7 +24,7 @@ import (
 func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, path string) error {
 	root := checkout.RootAccess(path)
 	traits := kinds.TraitsOf(preset)
-	short := kinds.ShortRollout(preset, path)
+	short := kinds.ShortRollout(config.Tree{Name: f.Name, Preset: preset, Path: path}, n.Trees.Wanted())
 	for {
 		first, present := rules.First(traits.Archives, traits.DeleteCount), rules.Find(n.Log.Rules().GetTrees(), f.Name)
 		if _, refers := kinds.Named(preset).(kind.Referring); refers {

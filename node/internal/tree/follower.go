@@ -43,6 +43,7 @@ func (p *parts) follower(t config.Tree, hookPath string, ignore *manifest.Ignore
 		Use: root.use, Load: p.files.Artifacts, Save: p.files.SaveArtifacts, Logger: p.owner.logger,
 		Mates: func() []*artifact.Summary { return p.mates(t.Name) }, Proc: p.node.Host.Proc(), Name: t.Name,
 		Content: p.content, Others: func() []artifact.Peer { return p.others(t.Name) }, IsBalanced: p.node.IsBalanced,
+		Dir: hookPath, Links: func() []kind.Link { return p.node.linksInto(t) },
 	})
 	_, onlyWaits := follower.(artifact.Delay)
 	usesDelay := t.Hooks.Apply == "" && t.Hooks.Health != "" && t.Hooks.HealthAfter > 0
@@ -50,6 +51,12 @@ func (p *parts) follower(t config.Tree, hookPath string, ignore *manifest.Ignore
 		return nil
 	}
 	return follower
+}
+
+// linksInto implements kind.Followed.Links.
+func (n *Node) linksInto(t config.Tree) []kind.Link {
+	_, links := kinds.LinksInto(t, n.Trees.Wanted())
+	return links
 }
 
 // others implements kind.Followed.Others. A member that has not reported since this node started may have the tree.

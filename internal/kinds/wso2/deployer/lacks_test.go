@@ -204,7 +204,7 @@ func TestLinesAloneTakeNoGatewayOutOfTheBalancer(t *testing.T) {
 func TestATenantThatLoadsOwesALineForItsCAR(t *testing.T) {
 	const p = "1/carbonapps/shop.car"
 	s := quietSite{newSite(t)}
-	s.ledger.Layout = Layout{Inside: carbon.TenantsDir}
+	s.ledger.Layout = LayoutAt(carbon.TenantsDir)
 	s.step()
 	s.put(`<a name="shop">one</a>`, p)
 	s.idle(15 * time.Second)

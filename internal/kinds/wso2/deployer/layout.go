@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
@@ -63,21 +64,58 @@ func isNamedAtStart(kind string) bool {
 
 // Layout says where a tree lies in the product.
 type Layout struct {
-	Inside string // its path below the product's directory
-	Real   string // its absolute path without links, as the deployer prints it
+	Parts []Part
+	Real  string // the tree's absolute path without links, as the deployer prints it
+	// Links has the folders of artifacts that are symbolic links. What the gateway reads there is not in this tree.
+	Links []manifest.Path
 }
+
+// Part is a folder of a tree that the product reads. A tree outside the product has one for each link that leads into it.
+type Part struct {
+	Folder manifest.Path
+	Inside string // its path below the product's directory
+}
+
+// LayoutAt returns the layout of a tree that lies at a path below the product's directory.
+func LayoutAt(inside string) Layout { return Layout{Parts: []Part{{Inside: inside}}} }
+
+// below returns the rest of a path, and reports whether the path is a folder or lies in it. The folder "" has all paths.
+func below(folder, p string) (string, bool) {
+	if folder == "" {
+		return p, true
+	}
+	rest, hasPrefix := strings.CutPrefix(p, folder)
+	if rest == "" {
+		return "", hasPrefix
+	}
+	return rest[1:], hasPrefix && rest[0] == '/'
+}
+
+// unread stands for a path that the product does not read. No artifact is there, or below it.
+const unread = "?"
 
 // split returns the tenant of a path of the tree, and the path below that tenant's directory.
 func (y Layout) split(p manifest.Path) (tenant, rest string) {
-	if y.Inside == carbon.ServerDir { // the usual tree needs no new string
-		return SuperTenant, string(p)
+	for _, part := range y.Parts {
+		inPart, isInPart := below(string(part.Folder), string(p))
+		switch {
+		case !isInPart:
+		case part.Inside == carbon.ServerDir: // the usual tree needs no new string
+			return SuperTenant, inPart
+		default:
+			return splitInside(strings.TrimSuffix(part.Inside+"/"+inPart, "/"))
+		}
 	}
+	return SuperTenant, unread
+}
 
-	full := y.Inside + "/" + string(p)
-	if rest, ok := strings.CutPrefix(full, carbon.ServerDir+"/"); ok {
+// splitInside is split for a path below the product's directory.
+func splitInside(full string) (tenant, rest string) {
+	if rest, isOfSuperTenant := below(carbon.ServerDir, full); isOfSuperTenant {
 		return SuperTenant, rest
 	}
-	tenant, rest, _ = strings.Cut(strings.TrimPrefix(full, carbon.TenantsDir+"/"), "/")
+	ofTenant, _ := below(carbon.TenantsDir, full)
+	tenant, rest, _ = strings.Cut(ofTenant, "/")
 	return tenant, rest
 }
 
@@ -87,14 +125,27 @@ func (y Layout) join(tenant, rest string) manifest.Path {
 	if tenant == SuperTenant {
 		full = carbon.ServerDir + "/" + rest
 	}
-	if p, ok := strings.CutPrefix(full, y.Inside+"/"); ok {
-		return manifest.Path(p)
+
+	for _, part := range y.Parts {
+		inPart, isInPart := below(part.Inside, full)
+		if p := manifest.Path(path.Join(string(part.Folder), inPart)); isInPart && !y.isBehindLink(p) {
+			return p
+		}
 	}
 	return ""
 }
 
+func (y Layout) isBehindLink(p manifest.Path) bool {
+	return slices.ContainsFunc(y.Links, func(link manifest.Path) bool {
+		_, isBehind := below(string(link), string(p))
+		return isBehind
+	})
+}
+
 // HasSuperTenant reports whether the tree belongs to the super tenant. Otherwise it has other tenants.
-func (y Layout) HasSuperTenant() bool { return strings.HasPrefix(y.Inside, carbon.ServerDir) }
+func (y Layout) HasSuperTenant() bool {
+	return slices.ContainsFunc(y.Parts, func(part Part) bool { return strings.HasPrefix(part.Inside, carbon.ServerDir) })
+}
 
 // KindOf returns the directory that names the kind of an artifact, or "" if the log does not tell about the file.
 func (y Layout) KindOf(p manifest.Path) string {
@@ -122,6 +173,14 @@ func (y Layout) KindOf(p manifest.Path) string {
 
 // LeadsToArtifacts reports whether there can be artifacts below a path.
 func (y Layout) LeadsToArtifacts(dir manifest.Path) bool {
+	leadsToPart := func(part Part) bool {
+		rest, isAbove := below(string(dir), string(part.Folder))
+		return isAbove && rest != ""
+	}
+	if slices.ContainsFunc(y.Parts, leadsToPart) {
+		return true
+	}
+
 	_, rest := y.split(dir)
 	isFolderOfKind := y.KindOf(dir) == "" && cmp.Or(y.KindOf(dir.Join("a.xml")), y.KindOf(dir.Join("a.dbs"))) != ""
 	return rest == "" || rest == CARs || strings.HasPrefix(synapseDir, rest+"/") || isFolderOfKind

@@ -115,7 +115,7 @@ func TestALostPartOfTheLogEndsNoWait(t *testing.T) {
 func TestATenantConfirmsWhileItIsLoaded(t *testing.T) {
 	const p = "1/" + synapseDir + "api/a.xml"
 	s := newSite(t)
-	s.ledger = NewLedger(Layout{Inside: carbon.TenantsDir}, 20*time.Second)
+	s.ledger = NewLedger(LayoutAt(carbon.TenantsDir), 20*time.Second)
 	log := func(class, message string) {
 		s.Log(fmt.Sprintf("TID: [1] [] [%s] @shop.example [1] [AM] INFO {%s} -  %s\n", s.now.Format(stampLayout), class, message))
 	}

@@ -61,17 +61,26 @@ func TestOnlyTheDeployersErrorIsKept(t *testing.T) {
 
 func TestPathsOfTheLog(t *testing.T) {
 	const api = "synapse-configs/default/api/a.xml"
+	at := func(inside, resolved string) Layout { return Layout{Parts: LayoutAt(inside).Parts, Real: resolved} }
+	behindLink := Layout{Parts: []Part{{"apis", carbon.ServerDir + "/synapse-configs/default/api"}}, Real: "/data"}
+	withLink := Layout{Parts: LayoutAt(carbon.ServerDir).Parts, Links: []manifest.Path{"synapse-configs/default/api"}}
+
 	for _, c := range []struct {
 		layout Layout
 		logged string
 		want   manifest.Path
 	}{
-		{Layout{carbon.ServerDir, "/srv/42"}, "/srv/42/" + api, api},
-		{Layout{carbon.ServerDir, "/volume"}, home + "server/" + api, api},
-		{Layout{carbon.ServerDir + "/synapse-configs", "/mnt/apis"}, "/mnt/apis/default/api/a.xml", "default/api/a.xml"},
-		{Layout{carbon.ServerDir, "/srv"}, "/mnt/tenants/3/" + api, ""},
-		{Layout{carbon.TenantsDir, "/volume"}, "/mnt/tenants/3/" + api, "3/" + api},
-		{Layout{carbon.TenantsDir, "/volume"}, home + "server/" + api, ""},
+		{at(carbon.ServerDir, "/srv/42"), "/srv/42/" + api, api},
+		{at(carbon.ServerDir, "/volume"), home + "server/" + api, api},
+		{at(carbon.ServerDir+"/synapse-configs", "/mnt/apis"), "/mnt/apis/default/api/a.xml", "default/api/a.xml"},
+		{at(carbon.ServerDir, "/srv"), "/mnt/tenants/3/" + api, ""},
+		{at(carbon.TenantsDir, "/volume"), "/mnt/tenants/3/" + api, "3/" + api},
+		{at(carbon.TenantsDir, "/volume"), home + "server/" + api, ""},
+		{behindLink, "/data/apis/a.xml", "apis/a.xml"},
+		{behindLink, home + "server/" + api, "apis/a.xml"},
+		{behindLink, home + "server/synapse-configs/default/api-old/a.xml", ""},
+		{withLink, home + "server/" + api, ""},
+		{withLink, home + "server/synapse-configs/default/sequences/a.xml", "synapse-configs/default/sequences/a.xml"},
 	} {
 		if _, got := c.layout.locate(Entry{Tenant: SuperTenant, File: c.logged}); got != c.want {
 			t.Errorf("%+v: %q", c, got)
@@ -128,7 +137,7 @@ func FuzzLog(f *testing.F) {
 
 func TestTheFilesThatTheDeployerReads(t *testing.T) {
 	for file, want := range map[string]string{"api/a": "api", "api/sub/a": "api", "api/.a": "", "other/a": "", "synapse": "", capp: CARs} {
-		if got := (Layout{Inside: carbon.ServerDir}).KindOf(pathOf(file)); got != want {
+		if got := LayoutAt(carbon.ServerDir).KindOf(pathOf(file)); got != want {
 			t.Errorf("%s has the kind %q", file, got)
 		}
 	}

@@ -285,7 +285,7 @@ func TestAnEndpointThatOnlyThisNodeLacksBreaksItsAPI(t *testing.T) {
 }
 
 func TestAnAPIKeepsItsPartsWhenThatOfAnotherProviderGoes(t *testing.T) {
-	l := NewLedger(Layout{Inside: "repository/deployment/server"}, time.Minute)
+	l := NewLedger(LayoutAt("repository/deployment/server"), time.Minute)
 	l.withName("") // it builds the index
 	for _, provider := range []string{"ann", "bob"} {
 		p := manifest.Path(synapseDir + "api/" + provider + "--Orders_v1.xml")

@@ -52,7 +52,7 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	return &site{
-		t: t, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), ledger: NewLedger(Layout{Inside: carbon.ServerDir}, 20*time.Second),
+		t: t, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), ledger: NewLedger(LayoutAt(carbon.ServerDir), 20*time.Second),
 		content: map[manifest.Path]string{}, versions: map[manifest.Path]Version{}, committed: map[manifest.Path]string{},
 		changed: map[manifest.Path]Change{}, offers: map[manifest.Path]int{},
 	}

@@ -30,7 +30,7 @@ func importOf(count int, line func(p manifest.Path, name string) Entry) Input {
 	return in
 }
 
-func ledgerOfTenants() *Ledger { return NewLedger(Layout{Inside: carbon.TenantsDir}, 20*time.Second) }
+func ledgerOfTenants() *Ledger { return NewLedger(LayoutAt(carbon.TenantsDir), 20*time.Second) }
 
 func TestALineCostsTheSameAmongMoreFiles(t *testing.T) {
 	lines := map[string]func(manifest.Path, string) Entry{

@@ -1,0 +1,75 @@
+package wso2
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/kinds/kind"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+	"github.com/gatesync/gatesync/internal/policy/artifact"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// linkAPIs moves the folder of the APIs into a directory outside the product, and returns that directory as a tree.
+func (i *installation) linkAPIs(folder manifest.Path) kind.Followed {
+	link := filepath.Join(i.home, carbon.ServerDir, filepath.Dir(apiFile))
+	dir := filepath.Join(filepath.Dir(i.home), "volume")
+	target := filepath.Join(dir, string(folder))
+	i.check(os.MkdirAll(filepath.Dir(target), 0o755))
+	i.check(os.Rename(link, target))
+	i.check(os.Symlink(target, link))
+
+	root, err := vfs.OpenRoot(dir, vfs.Options{Node: "node"})
+	i.check(err)
+	i.Cleanup(func() { i.check(root.Close()) })
+
+	linked := i.tree
+	linked.Dir, linked.Paths = dir, []string{dir}
+	linked.Use = func(fn func(vfs.FS) error) error { return fn(root) }
+	linked.Links = func() []kind.Link { return []kind.Link{{Path: link, Folder: folder}} }
+	return linked
+}
+
+func TestTheLogTellsAboutATreeBehindALink(t *testing.T) {
+	for _, folder := range []manifest.Path{"", "wso2/apis"} {
+		i := newInstallation(t)
+		linked := i.linkAPIs(folder)
+		i.start()
+		f := Gateway{}.Follow(linked)
+
+		first := f.Look(artifact.Facts{Now: time.Now(), Changed: true})
+		if first.Runs != 1 || first.Silent != "" {
+			t.Errorf("in the folder %q, the start has confirmed %d files (%s)", folder, first.Runs, first.Silent)
+		}
+
+		const content = `<api name="b"/>`
+		added := folder.Join("b.xml")
+		file := filepath.Join(linked.Dir, string(added))
+		i.check(os.WriteFile(file, []byte(content), 0o644))
+		f.Look(artifact.Facts{Now: time.Now(), Changed: true, Paths: []manifest.Path{added}})
+
+		time.Sleep(fileClockTick) // a line has only milliseconds
+		i.log(record("APIDeployer", "API named 'b' has been deployed from file : "+file))
+		report := f.Look(artifact.Facts{Now: time.Now().Add(2 * time.Second)})
+		if got := report.Of(added, manifest.DigestOf([]byte(content))); got.State != artifact.Runs {
+			t.Errorf("in the folder %q: %s", folder, got)
+		}
+	}
+}
+
+func TestASaveBehindALinkIsNoLossOfTheTreeWithTheLink(t *testing.T) {
+	i := newInstallation(t)
+	i.linkAPIs("")
+	i.start()
+	f := Gateway{}.Follow(i.tree)
+	f.Look(artifact.Facts{Now: time.Now()})
+
+	i.log(record("DependencyTracker", "API : new was added to the Synapse configuration successfully"))
+	f.Look(artifact.Facts{Now: time.Now()})
+	if report := f.Look(artifact.Facts{Now: time.Now().Add(11 * time.Second)}); len(report.Items) > 0 || report.Silent != "" {
+		t.Errorf("it reports %v (%s)", report.Items, report.Silent)
+	}
+}
