@@ -71,5 +71,5 @@ type HandoverNode struct {
 	Name string `json:"name"`
 	// Step is waiting, leaving, loading, restoring, returning, done, or exposed (it gets the release without a turn).
 	Step string `json:"step"`
-	Why  string `json:"why,omitempty"` // it is exposed
+	Why  string `json:"why,omitempty"` // it is exposed, or slow at leaving
 }

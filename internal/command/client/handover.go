@@ -23,9 +23,10 @@ func Undrained(why string) string { return "requests may fail during this releas
 
 // turnWatch tells each step of each gateway in the handover of one tree. One goroutine at a time may use it.
 type turnWatch struct {
-	daemon    Client
-	tree      string
-	hasWarned bool
+	daemon       Client
+	tree         string
+	hasWarned    bool
+	hasExplained bool
 
 	steps map[string]handover.Step // the last one that was told, by the member's name
 }
@@ -86,11 +87,12 @@ func (w *turnWatch) noteNode(n status.HandoverNode) {
 	step, last := handover.Step(n.Step), w.steps[n.Name]
 	switch {
 	case step == last:
-	case step == handover.Exposed && last == "":
+	case step == handover.Exposed && (last == "" || last.IsOut()):
 		w.warn(n.Why)
 	case step == handover.Loading && last == handover.Restoring: // it is done with the earlier version
 	case step.IsOut():
 		w.tell(n.Name, step)
+		w.explainDelay(n.Why)
 	case step == handover.Returning && last.IsOut():
 		w.tell(n.Name, step)
 	case step == handover.Done && last != "":
@@ -111,6 +113,15 @@ func (w *turnWatch) warn(why string) {
 		w.daemon.Notice(Undrained(why))
 	}
 	w.hasWarned = true
+}
+
+// explainDelay says once why the turns take long. why may be "".
+func (w *turnWatch) explainDelay(why string) {
+	if why == "" || w.hasExplained || w.daemon.Waiting == nil {
+		return
+	}
+	w.daemon.Notice("each turn takes longer, because " + why)
+	w.hasExplained = true
 }
 
 func (w *turnWatch) tell(name string, step handover.Step) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/policy/handover"
+	"github.com/gatesync/gatesync/node/status"
 )
 
 func TestAnInterruptedCommandSaysThatTheTurnsGoOn(t *testing.T) {
@@ -23,6 +24,20 @@ func TestAnInterruptedCommandSaysThatTheTurnsGoOn(t *testing.T) {
 
 	w.noteInterrupt(interrupted)
 	if want := []string{"the release goes on without this command"}; !slices.Equal(told, want) {
+		t.Errorf("it says %q, want %q", told, want)
+	}
+}
+
+func TestTheCommandExplainsSlowTurnsOnce(t *testing.T) {
+	var told []string
+	daemon := Client{Notice: func(line string) { told = append(told, line) }, Waiting: func(string) {}}
+	w := &turnWatch{daemon: daemon}
+	for _, name := range []string{"gw1", "gw2"} {
+		w.noteNode(status.HandoverNode{Name: name, Step: string(handover.Leaving), Why: "a client is slow"})
+	}
+
+	want := []string{"gw1 leaves the balancer", "each turn takes longer, because a client is slow", "gw2 leaves the balancer"}
+	if !slices.Equal(told, want) {
 		t.Errorf("it says %q, want %q", told, want)
 	}
 }

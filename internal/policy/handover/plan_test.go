@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/turn"
@@ -116,6 +117,25 @@ func TestAGatewayThatLoadsInTheBalancerIsExposed(t *testing.T) {
 	takeOut(turn.Left)(s)
 	if step, _ := s.StepOf(s.Members[0]); step != Loading {
 		t.Errorf("in its turn it is %s", step)
+	}
+
+	s.Members[0].Standing, s.Members[1].Standing = turn.Returning, turn.Absent
+	if step, why := s.StepOf(s.Members[0]); step != Exposed || why != NoOther {
+		t.Errorf("after the other one has left the balancer it is %s, because %s", step, why)
+	}
+}
+
+func TestOnlyASlowAskerIsNamed(t *testing.T) {
+	for every, want := range map[time.Duration]string{
+		2 * time.Second:  "",
+		30 * time.Second: "a client asks its /readyz only every 30 s, and counts as a balancer",
+	} {
+		s := release(2)
+		takeOut(turn.Leaving)(s)
+		s.Members[0].Slowest = every
+		if step, why := s.StepOf(s.Members[0]); step != Leaving || why != want {
+			t.Errorf("with a check every %s it is %s, because %q", every, step, why)
+		}
 	}
 }
 

@@ -2,7 +2,9 @@ package handover
 
 import (
 	"slices"
+	"time"
 
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/fate"
 	"github.com/gatesync/gatesync/internal/policy/turn"
 	"github.com/gatesync/gatesync/manifest"
@@ -51,26 +53,38 @@ func (s Situation) IsMoving() bool {
 	return s.IsUnderWay() && (isTaken || slices.ContainsFunc(s.Members, Member.isOnItsWay))
 }
 
-// StepOf returns how far a member is. For Exposed, it also says why the gateway has not left.
+// slowAsker is the interval from which an asker of /readyz adds minutes to a release.
+const slowAsker = 10 * time.Second
+
+// StepOf returns how far a member is. It also says why the gateway is Exposed, or why it is slow at Leaving.
 func (s Situation) StepOf(m Member) (step Step, why string) {
 	loaded, isLoading := s.loads(m)
 	switch {
+	case s.isOut(m) && s.isExposed(m, loaded) && !m.HasStandIn(s.Members): // it has returned early
+		return Exposed, s.whyExposed(m)
 	case s.isOut(m) && isLoading && fate.FirstTakenBack(loaded) != 0:
 		return Restoring, ""
 	case s.isOut(m) && (isLoading || !s.lacksRelease(m)):
 		return Loading, ""
+	case s.isOut(m) && m.Slowest >= slowAsker:
+		return Leaving, "a client asks its /readyz only every " + text.Span(m.Slowest.Round(time.Second)) + ", and counts as a balancer"
 	case s.isOut(m):
 		return Leaving, ""
 	case s.lacksRelease(m):
 		return Waiting, ""
-	case s.isExposed(m, loaded) && m.Standing == turn.NotAsked:
-		return Exposed, NobodyAsks + " on " + m.Name
 	case s.isExposed(m, loaded):
-		return Exposed, NoOther
+		return Exposed, s.whyExposed(m)
 	case m.Standing == turn.Returning || m.Standing.IsOut():
 		return Returning, ""
 	}
 	return Done, ""
+}
+
+func (s Situation) whyExposed(m Member) string {
+	if m.Standing == turn.NotAsked {
+		return NobodyAsks + " on " + m.Name
+	}
+	return NoOther
 }
 
 // isExposed reports whether clients may reach a gateway that loads a commit.
