@@ -37,7 +37,7 @@ type Edit struct {
 
 	Mentioned bool
 	Closed    int64 // when a command failed for it; 1 if the path was written again or repaired; otherwise 0
-	Followed  bool  // this node has made a good edit after the take-back; it is not stored
+	Followed  bool  // this node has made an edit that may be the correction of the take-back; it is not stored
 }
 
 // CloseRepaired ends the reports about the files that a start has replaced for `resync --cluster-wins`. It returns those edits.
@@ -59,7 +59,7 @@ type Command struct {
 	Revision manifest.Revision // the newest one at that time
 	Paths    []manifest.Path   // none: all
 	OnlyNew  bool              // edits from before the command do not matter
-	// EachPath is set if each file is an artifact of its own, so that only an edit of the same path can be its correction.
+	// EachPath is set if each file is an artifact of its own, so that not any later edit can be its correction.
 	EachPath bool
 }
 
@@ -80,7 +80,7 @@ func (c Command) Judge(e Edit, committed manifest.Entry) (shows, fails bool) {
 		fails = slices.Contains(c.Paths, e.Path)
 	default:
 		isUnreported := !e.Mentioned || e.Closed != 0
-		isUncorrected := c.EachPath || e.Kind == TakenBack && !e.Followed
+		isUncorrected := (c.EachPath || e.Kind == TakenBack) && !e.Followed
 		fails = isNew || len(c.Paths) > 0 || isUncorrected && isUnreported
 	}
 	return fails || !e.Mentioned, fails

@@ -23,7 +23,7 @@ func TestJudge(t *testing.T) {
 		"reported by a parallel wait": {Edit{Kind: TakenBack, Time: -1, Mentioned: true, Closed: begun + 1}, Command{}, true, true},
 		"an earlier take-back":        {Edit{Kind: TakenBack, Time: -1}, Command{}, true, true},
 		"one before a good edit":      {Edit{Kind: TakenBack, Time: -1, Followed: true}, Command{}, true, false},
-		"that of an artifact":         {Edit{Kind: TakenBack, Time: -1, Followed: true}, Command{EachPath: true}, true, true},
+		"that of an artifact":         {Edit{Kind: TakenBack, Time: -1}, Command{EachPath: true}, true, true},
 		"an artifact's conflict":      {Edit{Time: -1}, Command{EachPath: true}, true, true},
 		"its second report":           {Edit{Time: -2, Mentioned: true, Closed: begun - 1}, Command{EachPath: true}, false, false},
 		"one before a lock":           {Edit{Kind: TakenBack, Time: -1}, Command{OnlyNew: true}, false, false},
@@ -81,6 +81,39 @@ func TestAddTakenBack(t *testing.T) {
 		edits := map[manifest.Path]Edit{}
 		Command{Node: c.node, Revision: 4}.AddTakenBack(edits, all, "", c.upgraded)
 		if e, lost := edits["site"]; lost != c.lost || e.Followed != c.followed {
+			t.Errorf("%s: %+v", name, edits)
+		}
+	}
+}
+
+func TestOnlyTheNextVersionCorrectsARelease(t *testing.T) {
+	release := func(rev manifest.Revision, node string, removed manifest.Path, added ...manifest.Path) manifest.Commit {
+		c := manifest.Commit{Revision: rev, ID: manifest.ChangesetID{Node: node}, Changes: []manifest.Committed{{Path: removed}}}
+		for _, p := range added {
+			c.Changes = append(c.Changes, manifest.Committed{Path: p, New: manifest.Entry{Kind: manifest.File}})
+		}
+		return c
+	}
+	faulty := release(1, "a", "shop1", "shop2")
+
+	for name, c := range map[string]struct {
+		lost, later manifest.Commit
+		isCorrected bool
+	}{
+		"the next version":          {faulty, release(3, "a", "shop1", "shop3"), true},
+		"another application":       {faulty, release(3, "a", "pay1", "pay2"), false},
+		"only a removal":            {faulty, release(3, "a", "shop1"), false},
+		"another node's release":    {faulty, release(3, "b", "shop1", "shop3"), false},
+		"it has lost a new CAR too": {release(1, "a", "shop1", "shop2", "mail1"), release(3, "a", "shop1", "shop3", "pay1"), false},
+	} {
+		back := release(2, "leader", "shop2", "shop1")
+		back.TakesBack = 1
+		log := []manifest.Commit{c.lost, back, c.later}
+		all := Trace(manifest.View{Revision: 3}, log, func(c manifest.Commit) bool { return c.TakesBack == 0 })
+
+		edits := map[manifest.Path]Edit{}
+		Command{Node: "a", Revision: 3, EachPath: true}.AddTakenBack(edits, all, "", 0)
+		if e, isLost := edits["shop2"]; !isLost || e.Followed != c.isCorrected {
 			t.Errorf("%s: %+v", name, edits)
 		}
 	}

@@ -47,7 +47,7 @@ func Trace(view manifest.View, commits []manifest.Commit, matters func(manifest.
 
 // AddTakenBack adds the take-backs after a revision to the recorded edits of a tree. all has the changes of all nodes and trees.
 func (c Command) AddTakenBack(edits map[manifest.Path]Edit, all []Change, tree string, after manifest.Revision) {
-	followed := map[manifest.Revision]bool{}
+	followed := map[[2]manifest.Revision]bool{}
 	for _, ch := range all {
 		e, by := edits[ch.Path], ch.Fate.By
 		switch {
@@ -61,12 +61,55 @@ func (c Command) AddTakenBack(edits map[manifest.Path]Edit, all []Change, tree s
 		default:
 			continue
 		}
-		if _, known := followed[by.Revision]; !known {
-			followed[by.Revision] = c.Follows(by) && c.editedAfter(all, by)
+
+		key := [2]manifest.Revision{ch.Commit.Revision, by.Revision}
+		if _, known := followed[key]; !known {
+			followed[key] = c.Follows(by) && c.isCorrected(all, ch)
 		}
-		e.Followed = followed[by.Revision]
+		e.Followed = followed[key]
 		edits[ch.Path] = e
 	}
+}
+
+// isCorrected reports whether this node has made an edit that may be the correction of a change that was taken back.
+func (c Command) isCorrected(all []Change, lost Change) bool {
+	if !c.EachPath {
+		return c.editedAfter(all, lost.Fate.By)
+	}
+
+	return slices.ContainsFunc(all, func(later Change) bool {
+		isFirst := later.Path == later.Commit.Changes[0].Path // so that each commit is compared once
+		isOwn := later.Commit.ID.Node == c.Node && later.Commit.Tree == lost.Commit.Tree
+		isInForce := later.Commit.Revision > lost.Fate.By.Revision && later.Fate.State == fate.Stands
+		return isFirst && isOwn && isInForce && redoes(later.Commit, lost.Commit)
+	})
+}
+
+// redoes reports whether a commit replaces all files that an earlier one was to replace, as the next version of a CAR does.
+func redoes(later, earlier *manifest.Commit) bool {
+	wasRemoved, wasWritten := removedAndWritten(earlier)
+	removed, written := removedAndWritten(later)
+	for p := range wasRemoved {
+		if !removed[p] {
+			return false
+		}
+	}
+
+	hadOnlyReplacements := len(wasRemoved) > 0 && wasWritten <= len(wasRemoved)
+	return hadOnlyReplacements && written >= wasWritten
+}
+
+func removedAndWritten(c *manifest.Commit) (removed map[manifest.Path]bool, written int) {
+	removed = map[manifest.Path]bool{}
+	for _, ch := range c.Changes {
+		switch {
+		case ch.New.Absent():
+			removed[ch.Path] = true
+		case ch.New.IsLeaf():
+			written++
+		}
+	}
+	return removed, written
 }
 
 // So many saves in this period are no correction by a person. Unlike fate.Busy, this decides only the exit code of a command.
