@@ -114,6 +114,9 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	}
 	rev.setAside = c.TakesBack != 0 && fate.IsSetAside(c.Message)
 	rev.repeats = rev.self && fate.IsRepetition(c) && !l.progress.afterPowerLoss // the disk may have a part of it then
+	if rev.self && !fate.InPlace(c) && c.TakesBack == 0 && fate.Repeats(c) == 0 {
+		rev.ordered = c.Time
+	}
 	if ch.New.Absent() {
 		rev.deleted = l.deletionTime(c, ch)
 	}

@@ -78,6 +78,8 @@ type Observation struct {
 	Rest time.Duration
 	// DirMTime, of a file that is Gone: the mtime of the nearest directory above it; 0 if unknown.
 	DirMTime int64
+
+	since int64 // the first look in a row that found this entry, in Unix nanoseconds
 }
 
 // Refusal is what a look finds of a gateway that does not accept an artifact.

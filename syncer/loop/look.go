@@ -297,7 +297,12 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 		w.trouble.why = ""
 	}
 	delete(l.firstFailure, w.path)
-	unchanged := w.doubtful() && w.obs.Result == obs.Result && w.obs.Entry.Same(obs.Entry)
+	isSame := w.obs.Result == obs.Result && w.obs.Entry.Same(obs.Entry)
+	unchanged := isSame && w.doubtful()
+	obs.since = l.now.UnixNano()
+	if isSame {
+		obs.since = w.obs.since
+	}
 	l.enter(w, known)
 	w.obs = &obs
 	l.refusals.looked(w.obs)

@@ -119,6 +119,7 @@ type pathRevision struct {
 	sent     bool              // … in this run, so from this directory and not from one that the tree has left
 	untracks bool              // it has manifest.UntrackOrigin
 	deleted  int64             // when the author deleted the path, see deletionTime; 0: it has not
+	ordered  int64             // when a user's command on this node made it; 0: none has
 	back     manifest.Revision // the first revision that a rollout took back with it; 0: none
 	setAside bool              // … without a verdict
 	repeats  bool              // this node tries or offers again what was taken back, and has not kept it

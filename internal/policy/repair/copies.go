@@ -14,6 +14,7 @@ const (
 	SavedFromFailedSave = "it is a part of a save that the gateway could not complete"
 	SavedFromMemory     = "the gateway has written it from its memory, without a save"
 	SavedByAbort        = "it was held, and an aborted deployment overwrote it"
+	SavedByCommand      = "it was not committed yet when a later command on this node replaced it"
 	SavedHeldAtMove     = "it was held or refused when the tree moved to another directory"
 	SavedOlderAtMove    = "it is an ignored file that differed between two directories of the tree, and the other one was newer"
 )
@@ -48,6 +49,8 @@ func CopyCause(why string) string {
 		return "gateway"
 	case SavedByAbort:
 		return "deploy"
+	case SavedByCommand:
+		return "publish"
 	case SavedHeldAtMove, SavedOlderAtMove:
 		return "move"
 	}
