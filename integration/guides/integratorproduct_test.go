@@ -182,7 +182,8 @@ func serveSlowWSDL(g *guide, delay time.Duration, status string) string {
 	g.t.Helper()
 	g.Must(g.t, fmt.Sprintf(`echo '%s' >/run/slow.wsdl
 		cat >/run/slow.sh <<'EOF'
-sed -n '/^\r$/q'; sleep %.0f; printf 'HTTP/1.0 %s\r\n\r\n'; cat /run/slow.wsdl
+sed -n '/^\r$/q'; sleep %.0f; wsdl=$(cat /run/slow.wsdl)
+printf 'HTTP/1.1 %s\r\nContent-Type: application/xml\r\nContent-Length: %%d\r\nConnection: close\r\n\r\n%%s' ${#wsdl} "$wsdl"
 EOF
 		systemd-run --collect --unit=slow systemd-socket-activate --inetd --accept --listen %s /bin/sh /run/slow.sh`,
 		backendWSDL, delay.Seconds(), status, slowBackend))
