@@ -2,7 +2,9 @@ package twin
 
 import (
 	"context"
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -43,6 +45,7 @@ type server struct {
 	ready   health // /readyz and the gateway's port
 	running health // only the port
 	isReady bool   // at the last check
+	hasTurn bool   // it has left for a release, and is not back
 }
 
 // balancer is that of the guide. Beside a shared directory, it checks only the ports.
@@ -80,13 +83,28 @@ func (b *balancer) check(ctx context.Context) {
 
 func (b *balancer) checkOnce(s *server) {
 	runs := s.node.Gateway.Runs()
-	isReady := (!b.asksReadyz || s.node.Ready()) && runs
+	code, reasons := http.StatusOK, ""
+	if b.asksReadyz {
+		code, reasons = s.node.Readyz()
+	}
+	isReady := code == http.StatusOK && runs
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s.isReady = isReady
 	s.ready.note(isReady)
 	s.running.note(runs)
+	s.hasTurn = strings.Contains(reasons, "until it has loaded a release") || s.hasTurn && isReady && s.ready.isDown
+}
+
+// divertedShare returns which part of a gateway's requests it gets only because others have their turns.
+func (b *balancer) divertedShare() float64 {
+	used := len(b.nodes(func(s *server) bool { return !s.ready.isDown }))
+	out := len(b.nodes(func(s *server) bool { return s.ready.isDown && s.hasTurn }))
+	if used == 0 {
+		return 0
+	}
+	return float64(out) / float64(used+out)
 }
 
 // pool returns the gateways that get requests: the ready ones, or else all that run.
@@ -120,5 +138,23 @@ func TestAServerFallsAfterThreeChecksAndRisesAfterTwo(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("it is down %v, want %v", got, want)
+	}
+}
+
+func TestOnlyATurnDivertsRequests(t *testing.T) {
+	used, unready, inTurn := &server{}, &server{ready: health{isDown: true}}, &server{ready: health{isDown: true}, hasTurn: true}
+	for name, c := range map[string]struct {
+		servers []*server
+		want    float64
+	}{
+		"one of two has its turn":    {[]*server{used, inTurn}, 0.5},
+		"one of four has its turn":   {[]*server{used, used, used, inTurn}, 0.25},
+		"it has not been dropped":    {[]*server{used, {hasTurn: true}}, 0},
+		"it is out for a fault":      {[]*server{used, unready}, 0},
+		"the balancer has no choice": {[]*server{unready, inTurn}, 0},
+	} {
+		if got := (&balancer{servers: c.servers}).divertedShare(); got != c.want {
+			t.Errorf("%s: the share is %v, want %v", name, got, c.want)
+		}
 	}
 }

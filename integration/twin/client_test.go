@@ -20,6 +20,8 @@ type outcome struct {
 	failed int // requests through the balancer
 	// gap is the most requests that one deployment or one save has cost, if its gateway had got them all.
 	gap int
+	// diverted is how many of the failed requests went to a stopped gateway only because another one had its turn.
+	diverted float64
 
 	failedOf    map[string]int // the failed requests of each service
 	neverServed []string       // the services that not all gateways have served at any time, so no request for them counts
@@ -126,6 +128,9 @@ func (c *client) round() {
 		}
 		if c.synced && answers != nil {
 			c.releases.noteFailures(node, failed)
+		}
+		if answers == nil {
+			c.seen.diverted += float64(len(failed)) * c.balancer.divertedShare()
 		}
 	}
 

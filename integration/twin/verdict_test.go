@@ -69,7 +69,7 @@ func (s *story) judge(c comparison) []objection {
 // excess is the oracle NoWorse. It describes failed requests beyond those of the shared directory and one gap, or returns "".
 func (c comparison) excess() string {
 	gap := max(c.synced.gap, c.shared.gap)
-	failed := c.synced.failed
+	failed := c.synced.failed - int(c.synced.diverted)
 	for _, service := range c.shared.neverServed { // there, each request for it would have failed
 		failed -= c.synced.failedOf[service]
 	}
