@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +20,8 @@ import (
 
 const (
 	goodReleases = 10 // a refused one follows each second
+	// copiedReleases is how many releases reach all gateways at once, for comparison.
+	copiedReleases = 3
 	// slowRequest is how long the second kind of request takes in the gateway.
 	slowRequest = 2 * time.Second
 	// longestRelease is what a small CAR may take on two gateways.
@@ -107,8 +110,15 @@ func awaitBalancer(g *guide) {
 	time.Sleep(20 * time.Second)
 }
 
-// askWithoutFailure begins ten requests a second, however long they take, and fails the test for each one that gets no version.
+// askWithoutFailure fails the test for each request that gets no version.
 func askWithoutFailure(g *guide, url string) (stop func()) {
+	return askSteadily(g, url, func(answer string) {
+		g.t.Errorf("%s has answered %q at %s", url, answer, time.Now().Format(time.TimeOnly))
+	})
+}
+
+// askSteadily begins ten requests a second, however long they take. Any goroutine may call failed with an answer that has no version.
+func askSteadily(g *guide, url string, failed func(answer string)) (stop func()) {
 	c := newClient(g.Hosts[0])
 	var asking sync.WaitGroup
 	count := 0
@@ -117,7 +127,7 @@ func askWithoutFailure(g *guide, url string) (stop func()) {
 			count++
 			asking.Go(func() {
 				if got := c.ask(url); !versionInAnswer.MatchString(got) {
-					g.t.Errorf("%s has answered %q at %s", url, got, time.Now().Format(time.TimeOnly))
+					failed(got)
 				}
 			})
 		})
@@ -127,6 +137,34 @@ func askWithoutFailure(g *guide, url string) (stop func()) {
 		stopAsking()
 		asking.Wait()
 		g.t.Logf("%d requests for %s", count, url)
+	}
+}
+
+// copyToAllTomcats gives some versions to all hosts at once, as a shared directory does, and ends with version 1.
+func copyToAllTomcats(g *guide) {
+	g.t.Helper()
+	copyToAll := func(number int) {
+		g.Hosts[0].Must(g.t, packShopWAR(number, false)+"cp /run/release/shop.war "+booted.SharedDir)
+		begun := time.Now()
+		g.Must(g.t, "cd /var/lib/tomcat10; cp "+booted.SharedDir+"/shop.war .; mv shop.war webapps/")
+		for _, h := range g.Hosts {
+			h.Await(g.t, get("http://127.0.0.1:8080/shop/")+" | grep -qF '"+version(number)+"'")
+		}
+		g.t.Logf("a copy of version %d has taken %s", number, time.Since(begun).Round(time.Second))
+	}
+	copyToAll(copiedReleases + 1)
+
+	defer startBalancer(g, "8080")()
+	var failed atomic.Int64
+	stop := askSteadily(g, balanced+"/shop/", func(string) { failed.Add(1) })
+	for number := copiedReleases; number >= 1; number-- {
+		copyToAll(number)
+	}
+	stop()
+
+	g.t.Logf("%d copies have failed %d requests", copiedReleases, failed.Load())
+	if failed.Load() == 0 {
+		g.t.Error("no request fails without a handover, so this test shows nothing")
 	}
 }
 
@@ -168,14 +206,14 @@ func TestHandoverOnRealTomcats(t *testing.T) {
 	gw1, gw2 := g.Hosts[0], g.Hosts[1]
 
 	gw1.Must(t, `mkdir -p /run/shop/WEB-INF/classes; echo '`+shopServlet+`' >/run/Shop.java
-		javac -cp /usr/share/tomcat10/lib/servlet-api.jar -d /run/shop/WEB-INF/classes /run/Shop.java
-		`+packShopWAR(1, false)+"cp /run/release/shop.war /var/lib/tomcat10/webapps/")
+		javac -cp /usr/share/tomcat10/lib/servlet-api.jar -d /run/shop/WEB-INF/classes /run/Shop.java`)
 	g.Must(t, `dpkg -i ~admin/gatesync_*.deb
 		echo 'JAVA_OPTS="$JAVA_OPTS -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"' >>/etc/default/tomcat10
 		sed -i 's/<Host name="localhost"/& deployIgnore="\\.gatesync"/' /etc/tomcat10/server.xml; systemctl restart tomcat10`)
 	for _, h := range g.Hosts {
 		h.Await(t, get("http://127.0.0.1:8080/"))
 	}
+	copyToAllTomcats(g)
 
 	const flags = " --service --gateway tomcat --http 0.0.0.0:7947 --health http://127.0.0.1:8080/"
 	gw1.Must(t, "gatesync up"+flags)
