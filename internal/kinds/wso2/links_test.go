@@ -3,6 +3,8 @@ package wso2
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,5 +73,33 @@ func TestASaveBehindALinkIsNoLossOfTheTreeWithTheLink(t *testing.T) {
 	f.Look(artifact.Facts{Now: time.Now()})
 	if report := f.Look(artifact.Facts{Now: time.Now().Add(11 * time.Second)}); len(report.Items) > 0 || report.Silent != "" {
 		t.Errorf("it reports %v (%s)", report.Items, report.Silent)
+	}
+}
+
+// Such a tree would never see the rest of a save, so no correction could end a failure.
+func TestATreeWithAPartOfEachAPIJudgesNoSave(t *testing.T) {
+	for name, c := range map[string]struct {
+		follow    func(*installation) kind.Followed
+		hasFailed bool
+	}{
+		"the whole directory":    {func(i *installation) kind.Followed { return i.tree }, true},
+		"the tree behind a link": {func(i *installation) kind.Followed { return i.linkAPIs("") }, false},
+		"the tree with the link": {func(i *installation) kind.Followed { i.linkAPIs(""); return i.tree }, false},
+	} {
+		i := newInstallation(t)
+		tree := c.follow(i)
+		i.start()
+		f := Gateway{}.Follow(tree)
+		f.Look(artifact.Facts{Now: time.Now()})
+
+		i.log(record("DependencyTracker", "API : admin--b:v1 was added to the Synapse configuration successfully"))
+		unbuilt := record("SynapseXMLConfigurationFactory", "Sequence configuration: admin--b:v1--In cannot be built")
+		i.log(strings.Replace(unbuilt, "org.wso2.", "org.apache.synapse.config.xml.", 1))
+		report := f.Look(artifact.Facts{Now: time.Now()})
+
+		isFailed := func(it artifact.Item) bool { return it.State == artifact.Failed }
+		if got := slices.ContainsFunc(report.Items, isFailed); got != c.hasFailed {
+			t.Errorf("%s reports %v", name, report.Items)
+		}
 	}
 }

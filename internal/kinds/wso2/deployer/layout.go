@@ -135,6 +135,11 @@ func (y Layout) join(tenant, rest string) manifest.Path {
 	return ""
 }
 
+// hasFolderOf reports whether a tenant's Synapse artifacts of some kind belong to the tree.
+func (y Layout) hasFolderOf(tenant, kind string) bool {
+	return y.join(tenant, synapseDir+kind+"/a.xml") != ""
+}
+
 func (y Layout) isBehindLink(p manifest.Path) bool {
 	return slices.ContainsFunc(y.Links, func(link manifest.Path) bool {
 		_, isBehind := below(string(link), string(p))

@@ -223,6 +223,12 @@ func (l *Ledger) mayBeSave(id string) bool {
 	return isOfTree && l.tenant(id).Starting.IsZero() && writesFiles
 }
 
+// seesWholeSaves reports whether the tree has the APIs of a tenant with their endpoints. Links may spread these over several trees.
+// No tree can then tell whether a save is whole, so each file travels by itself.
+func (l *Ledger) seesWholeSaves(id string) bool {
+	return l.mayBeSave(id) && l.Layout.hasFolderOf(id, "api") && l.Layout.hasFolderOf(id, "endpoints")
+}
+
 // hearUnbuilt applies the line about an artifact that cannot be built. A start follows it with a line that has the path.
 func (l *Ledger) hearUnbuilt(id string, e Entry) {
 	key := nameKey(id, e.Kind, e.Name)
@@ -231,7 +237,7 @@ func (l *Ledger) hearUnbuilt(id string, e Entry) {
 			return a.Phase == publisher.Open && !l.has(a.Main) && !a.IsDeletion(filesOfParts{l, a})
 		})
 	}
-	if l.mayBeSave(id) && key != "" {
+	if l.seesWholeSaves(id) && key != "" {
 		l.noteUnbuilt(key, e)
 	}
 }
@@ -244,8 +250,10 @@ func (l *Ledger) hearTracker(id string, e Entry) {
 	t, key := l.tenant(id), nameKey(id, e.Kind, e.Name)
 	if t.Starting.IsZero() {
 		isLookup := e.Kind == "local-entries" && publisher.IsLookup(e.Name)
-		if l.mayBeSave(id) && !isLookup {
+		if !isLookup && l.seesWholeSaves(id) {
 			l.noteCall(key, e)
+		}
+		if !isLookup && l.mayBeSave(id) && l.Layout.hasFolderOf(id, e.Kind) {
 			l.noteSave(key, e)
 		}
 		return
