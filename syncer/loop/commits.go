@@ -92,6 +92,12 @@ func (l *Loop) compareViews(was manifest.View, ev Committed) {
 	l.notes.sum = nil
 }
 
+// isUsersCommand reports whether a commit comes from a command that places files, and not from a disk or a rollout.
+func isUsersCommand(c manifest.Commit) bool {
+	isOfRollout := fate.FirstTakenBack(c) != 0 || fate.Repeats(c) != 0
+	return !fate.InPlace(c) && !isOfRollout && c.Origin != manifest.UntrackOrigin()
+}
+
 // takeChange adds one change of a commit to the work on its path. live is true if this run followed the log at that time.
 func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	l.notes.touch(ch.Path)
@@ -114,7 +120,7 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	}
 	rev.setAside = c.TakesBack != 0 && fate.IsSetAside(c.Message)
 	rev.repeats = rev.self && fate.IsRepetition(c) && !l.progress.afterPowerLoss // the disk may have a part of it then
-	if rev.self && !fate.InPlace(c) && c.TakesBack == 0 && fate.Repeats(c) == 0 {
+	if rev.self && isUsersCommand(c) {
 		rev.ordered = c.Time
 	}
 	if ch.New.Absent() {

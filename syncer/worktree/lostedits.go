@@ -146,7 +146,9 @@ func noteOverwritten(tx *sealed.Tx, step *loop.Step, now int64) error {
 
 func putLostEdit(tx *sealed.Tx, c Conflict, kind lostedit.Kind) error {
 	switch repair.CopyCause(c.Why) {
-	case "deploy", "move", "publish": // that command has reported it
+	case "deploy", "move": // that command has reported it
+		return nil
+	case "command": // a user has replaced it on this node
 		return nil
 	case "gateway": // a failed save is reported with the gateway's error, and anything else was no edit
 		return nil

@@ -67,7 +67,7 @@ func (s Situation) StepOf(m Member) (step Step, why string) {
 	case s.isOut(m) && (isLoading || !s.lacksRelease(m)):
 		return Loading, ""
 	case s.isOut(m) && m.Slowest >= slowAsker:
-		return Leaving, "a client asks its /readyz only every " + text.Span(m.Slowest.Round(time.Second)) + ", and counts as a balancer"
+		return Leaving, m.describeSlowest()
 	case s.isOut(m):
 		return Leaving, ""
 	case s.lacksRelease(m):
@@ -78,6 +78,10 @@ func (s Situation) StepOf(m Member) (step Step, why string) {
 		return Returning, ""
 	}
 	return Done, ""
+}
+
+func (m Member) describeSlowest() string {
+	return "a client asks /readyz on " + m.Name + " only every " + text.Span(m.Slowest.Round(time.Second)) + ", and counts as a balancer"
 }
 
 func (s Situation) whyExposed(m Member) string {

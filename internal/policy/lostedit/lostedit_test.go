@@ -24,6 +24,7 @@ func TestJudge(t *testing.T) {
 		"an earlier take-back":        {Edit{Kind: TakenBack, Time: -1}, Command{}, true, true},
 		"one before a good edit":      {Edit{Kind: TakenBack, Time: -1, Followed: true}, Command{}, true, false},
 		"that of an artifact":         {Edit{Kind: TakenBack, Time: -1}, Command{EachPath: true}, true, true},
+		"a corrected artifact":        {Edit{Kind: TakenBack, Time: -1, Followed: true}, Command{EachPath: true}, true, false},
 		"an artifact's conflict":      {Edit{Time: -1}, Command{EachPath: true}, true, true},
 		"its second report":           {Edit{Time: -2, Mentioned: true, Closed: begun - 1}, Command{EachPath: true}, false, false},
 		"one before a lock":           {Edit{Kind: TakenBack, Time: -1}, Command{OnlyNew: true}, false, false},

@@ -50,7 +50,7 @@ func CopyCause(why string) string {
 	case SavedByAbort:
 		return "deploy"
 	case SavedByCommand:
-		return "publish"
+		return "command"
 	case SavedHeldAtMove, SavedOlderAtMove:
 		return "move"
 	}
