@@ -25,7 +25,7 @@ func excerpts() []excerpt {
 	return []excerpt{
 		{"car-10-publish", "A CAR is released with `publish`", 1},
 		{"car-12-refused-version", "That CAR is faulty, and its author goes back after a minute", 1},
-		{"car-11-refused-update", "A faulty CAR is copied in, and its author goes back after a minute", 1},
+		{"car-11-refused-update", "A faulty CAR is copied into an Integrator, and its author goes back after a minute", 1},
 		{"car-06-release-of-24", "A script replaces 24 CARs; for each API", 24},
 		{"publisher-2-update", "The Publisher updates an API", 1},
 		{"publisher-5-failed-save", "A save of the Publisher fails halfway, and nobody corrects it", 1},
