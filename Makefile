@@ -30,7 +30,7 @@ export WAITING ?= 4
 .PHONY: build packages image image-nginx demo docs screenshots proto tools clean bench bench-release bench-smoke bench-nfs
 .PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-apim test-integrator test-kubernetes cover
 .PHONY: replay twin fuzz soak soak-steps soak-sim soak-virtual soak-stories soak-properties soak-fuzz soak-churn soak-procs soak-tree
-.PHONY: check tidy fmt vet staticcheck golangci lint test-names actionlint apidiff proto-check vuln reproducible
+.PHONY: check tidy fmt vet staticcheck golangci lint test-names actionlint apidiff apidiff-all proto-check vuln reproducible
 
 build: ## one static binary: bin/gatesync
 	go build -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/gatesync
@@ -201,7 +201,11 @@ test-names: ## each test has a known size, and each pattern of tests matches one
 actionlint: $(ACTIONLINT) ## the GitHub workflows, and their scripts if shellcheck is installed
 	$(ACTIONLINT) .github/workflows/*.yml
 
-apidiff: tools ## the exported Go API of the releases still works, and tools/api-additions.txt lists the new names
+# The last release has kept the API of the earlier ones, so it stands for them. Reading one release costs as much as compiling it.
+apidiff: tools ## the exported Go API of the last release still works, and tools/api-additions.txt lists the new names
+	@tools/apicheck $(TOOLS) $(RELEASE)
+
+apidiff-all: tools ## the same for each release
 	@tools/apicheck $(TOOLS) $(RELEASE) $(EARLIER)
 
 proto: tools ## generate the protobuf code anew
