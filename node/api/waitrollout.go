@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -12,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/linkstate"
 	"github.com/gatesync/gatesync/internal/policy/fate"
+	"github.com/gatesync/gatesync/internal/policy/handover"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -23,7 +25,8 @@ import (
 func waitRollouts(ctx context.Context, log localLog, tree string, rev manifest.Revision) error {
 	paused := func(context.Context) *pb.Obstacle {
 		for _, name := range treeNames(log, tree) {
-			if o := rolloutObstacle(openRollout(log, name, rev)); o != nil {
+			r := openRollout(log, name, rev)
+			if o := rolloutObstacle(r); o != nil && !leavesForRelease(log, name, r) {
 				return o
 			}
 		}
@@ -41,6 +44,17 @@ func waitRollouts(ctx context.Context, log localLog, tree string, rev manifest.R
 		}
 		return back
 	})
+}
+
+// leavesForRelease reports whether the canary of a wait leaves the balancer to get the newest revision, which may be the correction.
+func leavesForRelease(log localLog, tree string, r *manifest.Rollout) bool {
+	locks, ok := log.(interface{ Locks() []*pb.Lock }) // see lastTakeBackIn
+	if !ok || !fate.WaitsAtCanary(r) {
+		return false
+	}
+
+	out := handover.LockAmong(locks.Locks()).For(tree).GetNodes()
+	return slices.ContainsFunc(out, func(id string) bool { return !r.Reached(id) })
 }
 
 // waitOwnRollouts is waitRollouts for this node's commits since a time.
