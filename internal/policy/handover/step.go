@@ -53,9 +53,6 @@ func (s Situation) IsMoving() bool {
 	return s.IsUnderWay() && (isTaken || slices.ContainsFunc(s.Members, Member.isOnItsWay))
 }
 
-// slowAsker is the interval from which an asker of /readyz adds minutes to a release.
-const slowAsker = 10 * time.Second
-
 // StepOf returns how far a member is. It also says why the gateway is Exposed, or why it is slow at Leaving.
 func (s Situation) StepOf(m Member) (step Step, why string) {
 	loaded, isLoading := s.loads(m)
@@ -66,7 +63,7 @@ func (s Situation) StepOf(m Member) (step Step, why string) {
 		return Restoring, ""
 	case s.isOut(m) && (isLoading || !s.lacksRelease(m)):
 		return Loading, ""
-	case s.isOut(m) && m.Slowest >= slowAsker:
+	case s.isOut(m) && m.Slowest >= turn.SlowRhythm:
 		return Leaving, m.describeSlowest()
 	case s.isOut(m):
 		return Leaving, ""

@@ -3,6 +3,7 @@ package turn
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
@@ -19,6 +20,8 @@ const (
 
 	// noticeTime is how long it takes to see each of the usual balancers, of which the slowest checks every 30 seconds.
 	noticeTime = 35 * time.Second
+	// SlowRhythm is the interval from which an asker adds minutes to a release.
+	SlowRhythm = 10 * time.Second
 	// slowestRhythm is the longest interval of a regular asker.
 	slowestRhythm = 65 * time.Second
 	// pairRhythm is the longest interval that two of the usual checks show if they alternate so evenly that they look like one.
@@ -115,6 +118,7 @@ func (b *Balancers) Readmitting(now time.Time) bool {
 // asker is one series of checks.
 type asker struct {
 	checks        []check
+	agent         string
 	mayHideOthers bool // its source is so new that a slower series may yet begin
 	isBetween     bool // its source has a faster series
 	maySlowDown   bool // it may be HAProxy, which has an interval of its own for a server that is down
@@ -151,7 +155,7 @@ func (b *Balancers) askers(now time.Time) (all []asker) {
 	for from, checks := range b.checks {
 		isNew := now.Sub(checks[0].at) < noticeTime && len(checks) < maxChecks
 		for layer := 1; len(checks) > 0; layer++ {
-			a := asker{checks: checks, mayHideOthers: from.Agent == "" && isNew, isBetween: layer > 1}
+			a := asker{checks: checks, agent: from.Agent, mayHideOthers: from.Agent == "" && isNew, isBetween: layer > 1}
 			a.maySlowDown = from.Agent == "" && !a.isBetween
 			checks = nil
 			if layer < maxRhythms {
@@ -165,10 +169,15 @@ func (b *Balancers) askers(now time.Time) (all []asker) {
 	return all
 }
 
-// regularAskers returns those that have asked more than once. Checks between those of another series may be a person's,
-// so they count only while they keep their rhythm.
+// regularAskers returns those that have asked more than once. Checks that may be a person's count only while they keep their rhythm.
 func (b *Balancers) regularAskers(now time.Time) []asker {
-	return lists.Filter(b.askers(now), func(a asker) bool { return len(a.checks) > 1 && (!a.isBetween || a.keepsRhythm(now)) })
+	return lists.Filter(b.askers(now), func(a asker) bool { return len(a.checks) > 1 && (!a.mayBePerson() || a.keepsRhythm(now)) })
+}
+
+// mayBePerson reports whether the checks come between those of another series, or seldom and from a program that people type.
+func (a asker) mayBePerson() bool {
+	isTyped := strings.HasPrefix(a.agent, "curl/") || strings.HasPrefix(a.agent, "Wget/")
+	return a.isBetween || isTyped && interval(a.checks) >= SlowRhythm
 }
 
 // keepsRhythm reports whether the last two checks have come at the usual distance, and the next one is not overdue.

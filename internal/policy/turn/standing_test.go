@@ -29,6 +29,7 @@ func standings(born int, slowest time.Duration, rhythms ...rhythm) map[Standing]
 
 func TestAReleaseWaitsForEachBalancer(t *testing.T) {
 	haproxy, elb := Source{Address: "10.0.0.9"}, Source{Address: "10.0.0.8", Agent: "ELB-HealthChecker/1.0"}
+	curl := Source{Address: "10.0.0.7", Agent: "curl/8.5.0"}
 	for name, c := range map[string]struct {
 		born          int
 		slowest       time.Duration
@@ -43,6 +44,8 @@ func TestAReleaseWaitsForEachBalancer(t *testing.T) {
 		"a person at that address": {
 			0, 0, []rhythm{{haproxy, 1, 2}, {haproxy, 340, 999}, {haproxy, 350, 999}, {haproxy, 396, 999}}, 407, 617,
 		},
+		"a person with curl":                 {0, 0, []rhythm{{haproxy, 1, 2}, {curl, 345, 999}, {curl, 392, 999}}, 407, 617},
+		"a slow script with curl":            {0, 0, []rhythm{{haproxy, 1, 2}, {curl, 5, 30}}, 487, 845},
 		"a new daemon":                       {396, 2 * time.Second, []rhythm{{haproxy, 1, 2}}, 407, 617},
 		"a new daemon, and a slow one later": {396, 30 * time.Second, []rhythm{{haproxy, 1, 2}, {elb, 5, 30}}, 487, 845},
 	} {
