@@ -83,7 +83,7 @@ func (m Machine) JoinFlags(ctx context.Context, trees []config.Tree) (flags [][2
 				}
 			}
 		}
-		complete = complete && (found.Name != "" || t.Hooks == config.Hooks{SharedWith: t.Hooks.SharedWith})
+		complete = complete && (found.Name != "" || hasHooksOfLink(t, trees) || t.Hooks == config.Hooks{SharedWith: t.Hooks.SharedWith})
 		if found.Name != t.Name {
 			tree := t.Name + "=" + t.Path + ",preset=" + cmp.Or(t.Preset, "plain")
 			if t.Hooks.SharedWith != "" {
@@ -100,6 +100,12 @@ func (m Machine) JoinFlags(ctx context.Context, trees []config.Tree) (flags [][2
 		gateways = append(gateways, standbyFlags(trees)...)
 	}
 	return append(gateways, flags...), complete
+}
+
+// hasHooksOfLink reports whether a tree has the hooks of a gateway that reads it through a link. A joiner gets those by itself.
+func hasHooksOfLink(t config.Tree, all []config.Tree) bool {
+	main, links := kinds.LinksInto(t, all)
+	return len(links) > 0 && t.Hooks == main.Hooks
 }
 
 // standbyFlags returns the flags that give a joiner the same standby copies. Copies that the operator switches get none.

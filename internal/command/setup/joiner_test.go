@@ -35,7 +35,13 @@ func TestJoinFlags(t *testing.T) {
 	server := tree("server", carbon.ServerDir, "http://192.0.2.1/")
 	inTurn := server
 	inTurn.Standby, inTurn.Unit = "/srv/copy/server", "apim"
+	linked := tree("cars", "volume", server.Hooks.Health)
+	if err := errors.Join(os.Mkdir(linked.Path, 0o755), os.Symlink(linked.Path, server.Path+"/carbonapps")); err != nil {
+		t.Fatal(err)
+	}
+
 	for want, trees := range map[string][]config.Tree{
+		"[[--gateway wso2=H] [--tree cars=H/volume,preset=wso2]] true":          {server, linked},
 		"[[--gateway wso2=H] [--standby /srv/copy] [--unit apim]] true":         {inTurn},
 		"[[--gateway wso2=H]] true":                                             {server, tree("tenants", carbon.TenantsDir, "")},
 		"[[--gateway wso2=H] [--tree c=/c,preset=plain]] true":                  {server, {Name: "c", Path: "/c"}},
