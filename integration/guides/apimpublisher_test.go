@@ -2,9 +2,11 @@ package guides
 
 import (
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/gatesync/gatesync/integration/gateways/synapse"
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
 )
 
 // This file makes the calls with which the Publisher of 3.0.0 gives an API and its parts to a gateway, in their order.
@@ -29,7 +31,12 @@ type publishedAPI struct {
 	isInline bool // the endpoints are in the API's own file, as on 2.1.0
 }
 
-func newAPI(name string) publishedAPI { return publishedAPI{name: name, backend: 1, timeout: "30000"} }
+func newAPI(name string) publishedAPI {
+	return publishedAPI{name: name, backend: 1, timeout: "30000", isInline: hasInlineEndpoints()}
+}
+
+// hasInlineEndpoints reports whether the product under test is 2.1.0, whose admin service has no calls for endpoints.
+func hasInlineEndpoints() bool { return carbon.VersionOf(os.Getenv("GATESYNC_APIM")) == "2.1.0" }
 
 func (a publishedAPI) url() string { return "http://127.0.0.1:8280/" + a.name + "/1" }
 
@@ -43,8 +50,20 @@ func (a publishedAPI) answer() string {
 
 func (a publishedAPI) endpoint(kind string) string { return a.name + "--v1_API" + kind + "Endpoint" }
 
-func (a publishedAPI) endpointFile() string {
+// partFile returns the file of a part beside the API's own: an endpoint, or else the policy.
+func (a publishedAPI) partFile() string {
+	if a.isInline {
+		return apimServer + "/synapse-configs/default/sequences/admin--" + a.name + "_v1--In.xml"
+	}
 	return apimServer + "/synapse-configs/default/endpoints/" + a.endpoint("production") + ".xml"
+}
+
+// withPart returns the API with a policy, if it has no other part. Clients get the same answer.
+func (a publishedAPI) withPart() publishedAPI {
+	if a.isInline {
+		a.policy = a.backend
+	}
+	return a
 }
 
 func (a publishedAPI) policyName() string { return "admin--" + a.name + ":v1--In" }
@@ -57,11 +76,13 @@ func (a publishedAPI) update() string {
 	return a.saveItself("updateApi") + a.removeEndpoints() + a.addEndpoints() + a.removePolicy() + a.addPolicy()
 }
 
-func (a publishedAPI) delete() string {
-	return gatewayCall("deleteEndpoint", element("endpointName", a.endpoint("production"))) +
-		gatewayCall("deleteEndpoint", element("endpointName", a.endpoint("sandbox"))) +
-		gatewayCall("deleteApi", element("apiProviderName", "admin")+element("apiName", a.name)+element("version", "1")) +
-		a.removePolicy()
+func (a publishedAPI) delete() (script string) {
+	if !a.isInline {
+		script += gatewayCall("deleteEndpoint", element("endpointName", a.endpoint("production")))
+		script += gatewayCall("deleteEndpoint", element("endpointName", a.endpoint("sandbox")))
+	}
+	script += gatewayCall("deleteApi", element("apiProviderName", "admin")+element("apiName", a.name)+element("version", "1"))
+	return script + a.removePolicy()
 }
 
 // saveItself saves the API without its parts. It does not name its policy: the handler finds that by the API's name.

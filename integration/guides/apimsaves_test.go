@@ -14,12 +14,11 @@ import (
 //test:apim
 func TestRealAPIManagerSaves(t *testing.T) {
 	g := startPair(t, "")
-	apiManager.play(g, []situation{
-		{"a good save", goodSave},
-		{"a failed save", failedSave},
-		{"a failed policy", failedPolicy},
-		{"a deleted API", deletedAPI},
-	})
+	situations := []situation{{"a good save", goodSave}, {"a failed policy", failedPolicy}, {"a deleted API", deletedAPI}}
+	if !hasInlineEndpoints() {
+		situations = append(situations, situation{"a failed save", failedSave}) // it fails at an endpoint
+	}
+	apiManager.play(g, situations)
 }
 
 // Behind the guide's balancer, a gateway keeps a failed save for its correction. No poll can then overwrite that.
@@ -171,19 +170,20 @@ func expectAnswer(g *guide, api publishedAPI, want string) {
 	}
 }
 
-// goodSave has the gateway write its files while the endpoints are missing. The save must be one revision all the same.
+// goodSave has the gateway write its files while its parts are missing. The save must be one revision all the same.
 func goodSave(g *guide) {
 	gw1, gw2 := g.Hosts[0], g.Hosts[1]
-	api := newAPI("orders")
+	api := newAPI("orders").withPart()
 	createAPI(g, api)
 	const countRevisions = `gatesync log --json --tree server -n 1000 | grep -o '"revision"' | wc -l`
 	before := strings.TrimSpace(gw1.Must(g.t, countRevisions))
 
 	api.backend = 2
-	awaitGap := "timeout 20 sh -c 'while test -e " + api.endpointFile() + "; do sleep 0.02; done'\n"
-	gw1.Must(g.t, api.saveItself("updateApi")+api.removeEndpoints()+awaitGap+api.addEndpoints())
-	time.Sleep(stockWrite / 2) // a deletion would have arrived, and the endpoints are not written again yet
-	if err := gw2.Run("ls " + api.endpointFile()).Err(); err != nil {
+	api = api.withPart()
+	awaitGap := "timeout 20 sh -c 'while test -e " + api.partFile() + "; do sleep 0.02; done'\n"
+	gw1.Must(g.t, api.saveItself("updateApi")+api.removeEndpoints()+api.removePolicy()+awaitGap+api.addEndpoints()+api.addPolicy())
+	time.Sleep(stockWrite / 2) // a deletion would have arrived, and the parts are not written again yet
+	if err := gw2.Run("ls " + api.partFile()).Err(); err != nil {
 		g.t.Errorf("the gap has reached the other gateway: %v", err)
 	}
 
@@ -253,9 +253,9 @@ func expectRepaired(g *guide, api publishedAPI) {
 // deletedAPI deletes an API as soon as its files are written, which is mostly before a poll has listed them.
 func deletedAPI(g *guide) {
 	gw1, gw2 := g.Hosts[0], g.Hosts[1]
-	api := newAPI("brief")
+	api := newAPI("brief").withPart()
 	gw1.Must(g.t, api.create())
-	gw2.Await(g.t, "ls "+api.endpointFile())
+	gw2.Await(g.t, "ls "+api.partFile())
 
 	gw1.Must(g.t, api.delete())
 
