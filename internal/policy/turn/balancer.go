@@ -102,13 +102,17 @@ func (b *Balancers) Unaware(s State, now time.Time) bool {
 }
 
 // Readmitting reports whether a balancer may not have taken the gateway back since a check that has failed.
-// The checks before the daemon's start have failed too.
+// The checks before the daemon's start have failed too, unless their balancer has started later. Its fastest series shows that.
 func (b *Balancers) Readmitting(now time.Time) bool {
 	if now.Sub(b.since) < noticeTime {
 		return true
 	}
 
 	return slices.ContainsFunc(b.askers(now), func(a asker) bool {
+		if a.isBetween && a.isOfLaterSource && a.lastTold(false).IsZero() {
+			return false
+		}
+
 		failed := lists.Latest(b.since, a.lastTold(false))
 		hasHeardEnough := a.told(true, failed, now.Add(-flightTime)) >= checksToReturn
 		return !hasHeardEnough && now.Sub(failed) < MaxReturnTime
@@ -117,11 +121,12 @@ func (b *Balancers) Readmitting(now time.Time) bool {
 
 // asker is one series of checks.
 type asker struct {
-	checks        []check
-	agent         string
-	mayHideOthers bool // its source is so new that a slower series may yet begin
-	isBetween     bool // its source has a faster series
-	maySlowDown   bool // it may be HAProxy, which has an interval of its own for a server that is down
+	checks          []check
+	agent           string
+	mayHideOthers   bool // its source is so new that a slower series may yet begin
+	isBetween       bool // its source has a faster series
+	isOfLaterSource bool // its source has begun to ask after the daemon's start
+	maySlowDown     bool // it may be HAProxy, which has an interval of its own for a server that is down
 }
 
 // mayStandFor returns how many checks of a balancer the series may consist of.
@@ -154,8 +159,9 @@ func (a asker) lastTold(ready bool) time.Time {
 func (b *Balancers) askers(now time.Time) (all []asker) {
 	for from, checks := range b.checks {
 		isNew := now.Sub(checks[0].at) < noticeTime && len(checks) < maxChecks
+		isLater := !b.predatesDaemon(checks[:min(len(checks), checksToReturn)])
 		for layer := 1; len(checks) > 0; layer++ {
-			a := asker{checks: checks, agent: from.Agent, mayHideOthers: from.Agent == "" && isNew, isBetween: layer > 1}
+			a := asker{checks: checks, agent: from.Agent, isOfLaterSource: isLater, mayHideOthers: from.Agent == "" && isNew, isBetween: layer > 1}
 			a.maySlowDown = from.Agent == "" && !a.isBetween
 			checks = nil
 			if layer < maxRhythms {
@@ -167,6 +173,11 @@ func (b *Balancers) askers(now time.Time) (all []asker) {
 		}
 	}
 	return all
+}
+
+// predatesDaemon reports whether some checks may go on from before the daemon's start.
+func (b *Balancers) predatesDaemon(checks []check) bool {
+	return checks[0].at.Sub(b.since) <= interval(checks)*3/2
 }
 
 // regularAskers returns those that have asked more than once. Checks that may be a person's count only while they keep their rhythm.

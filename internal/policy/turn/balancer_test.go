@@ -104,3 +104,21 @@ func TestADaemonThatHasJustStartedAwaitsItsBalancer(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowSeriesOfALaterBalancerHasNotMissedTheDaemon(t *testing.T) {
+	haproxy := Source{Address: "10.0.0.9"}
+	at := func(second int) time.Time { return begin.Add(time.Duration(second) * time.Second) }
+
+	for first, want := range map[int]bool{1: true, 9: false} {
+		b := NewBalancers(at(0))
+		for second := first; second < 60; second++ {
+			isFast, isSlow := (second-first)%2 == 0, (second-first)%10 == 5
+			if isFast || isSlow {
+				b.Note(haproxy, at(second), true)
+			}
+		}
+		if got := b.Readmitting(at(60)); got != want {
+			t.Errorf("with a first check after %d s: got %t", first, got)
+		}
+	}
+}

@@ -83,8 +83,7 @@ func (b *Balancers) haveDropped(askers []asker, now time.Time) bool {
 // so the last good check here may follow the first failed one there.
 func (b *Balancers) mayNotUse(a asker, now time.Time) bool {
 	failed := a.lastTold(false)
-	isOlderThanDaemon := a.checks[0].at.Sub(b.since) <= interval(a.checks)*3/2
-	if failed.IsZero() && !isOlderThanDaemon { // no check of this asker has failed
+	if failed.IsZero() && !b.predatesDaemon(a.checks) { // no check of this asker has failed
 		return false
 	}
 
