@@ -128,7 +128,8 @@ func (y Layout) join(tenant, rest string) manifest.Path {
 
 	for _, part := range y.Parts {
 		inPart, isInPart := below(part.Inside, full)
-		if p := manifest.Path(path.Join(string(part.Folder), inPart)); isInPart && !y.isBehindLink(p) {
+		p := manifest.Path(strings.Trim(string(part.Folder)+"/"+inPart, "/")) // not cleaned, because a client may have chosen a name with ".."
+		if isInPart && !y.isBehindLink(p) {
 			return p
 		}
 	}

@@ -156,3 +156,10 @@ func TestTheErrorsForANameInUse(t *testing.T) {
 		}
 	}
 }
+
+func TestANameOfTheLogLeadsToNoOtherFolder(t *testing.T) {
+	l := NewLedger(LayoutAt(carbon.ServerDir), time.Minute)
+	if got := l.usualPath(nameKey(SuperTenant, "api", "../sequences/main")); got != "" {
+		t.Errorf("it leads to %q", got)
+	}
+}
