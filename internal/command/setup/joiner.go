@@ -83,7 +83,8 @@ func (m Machine) JoinFlags(ctx context.Context, trees []config.Tree) (flags [][2
 				}
 			}
 		}
-		complete = complete && (found.Name != "" || hasHooksOfLink(t, trees) || t.Hooks == config.Hooks{SharedWith: t.Hooks.SharedWith})
+		hasOwnHooks := t.Hooks != config.Hooks{SharedWith: t.Hooks.SharedWith}
+		complete = complete && (found.Name != "" || !hasOwnHooks || hasHooksOfLink(t, trees))
 		if found.Name != t.Name {
 			tree := t.Name + "=" + t.Path + ",preset=" + cmp.Or(t.Preset, "plain")
 			if t.Hooks.SharedWith != "" {

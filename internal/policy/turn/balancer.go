@@ -161,7 +161,8 @@ func (b *Balancers) askers(now time.Time) (all []asker) {
 		isNew := now.Sub(checks[0].at) < noticeTime && len(checks) < maxChecks
 		isLater := !b.predatesDaemon(checks[:min(len(checks), checksToReturn)])
 		for layer := 1; len(checks) > 0; layer++ {
-			a := asker{checks: checks, agent: from.Agent, isOfLaterSource: isLater, mayHideOthers: from.Agent == "" && isNew, isBetween: layer > 1}
+			a := asker{checks: checks, agent: from.Agent, isOfLaterSource: isLater, isBetween: layer > 1}
+			a.mayHideOthers = from.Agent == "" && isNew
 			a.maySlowDown = from.Agent == "" && !a.isBetween
 			checks = nil
 			if layer < maxRhythms {
