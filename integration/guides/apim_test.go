@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gatesync/gatesync/integration/gateways/synapse"
 	"github.com/gatesync/gatesync/internal/testbed/booted"
@@ -108,7 +109,13 @@ func twoQuickSaves(g *guide) {
 
 	gw1.Must(g.t, save("updateApi", 2))
 	gw2.Await(g.t, "grep 'version 2' "+apimAPIs+"/admin--quick*")
-	confirmed(g, gw2, save("updateApi", 3)+"gatesync wait")
+	if first := gw2.Run(save("updateApi", 3) + "gatesync wait"); strings.Contains(first.Output, "has lost a save") {
+		g.t.Logf("a poll has overtaken the save, so it is repeated as the guide says:\n%s", first.Output)
+		gw2.Await(g.t, apiVersion("quick/1")+" | grep -qF 'version 2.'")
+		time.Sleep(stockPoll + stockWrite) // the committed file is loaded once more
+		gw2.Must(g.t, save("updateApi", 3))
+	}
+	confirmed(g, gw2, "gatesync wait")
 	g.everywhere(apiVersion("quick/1"), "version 3.")
 
 	confirmed(g, gw1, save("updateApi", 1)+"gatesync wait") // earlier content, as when an API is unblocked
