@@ -72,8 +72,7 @@ func (g *Gate) look(ctx context.Context) (busy bool, pause time.Duration) {
 	stopped := g.isStopped(ctx)
 	facts := g.beginLook()
 	facts.Stopped = stopped
-	report := g.cfg.Follower.Look(facts)
-	report.Lacks = artifact.DateLacks(report.WithHeldRemovals(g.diskNotes().RefusesRemoval), g.Artifacts().Lacks, facts.Now)
+	report := g.completed(g.cfg.Follower.Look(facts), facts.Now)
 	brief := report.Brief()
 
 	g.mu.Lock()
@@ -101,10 +100,17 @@ func (g *Gate) look(ctx context.Context) (busy bool, pause time.Duration) {
 	return busy, max(shortestLookPause, pause)
 }
 
-func (g *Gate) diskNotes() loop.NotesVersion {
+// completed adds to the report of the newest look what the node knows about the disk and the log.
+func (g *Gate) completed(r artifact.Report, now time.Time) artifact.Report {
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.facts.Disk.Notes
+	notes, rollout := g.facts.Disk.Notes, g.facts.Log.Rollout
+	earlier, placed := g.following.report.Lacks, g.following.disk.Revision
+	g.mu.Unlock()
+
+	r.Lacks = artifact.DateLacks(r.WithHeldRemovals(notes.RefusesRemoval), earlier, now)
+	r.Placed = placed
+	r.Successors = artifact.Unreleased(r.Successors, rollout)
+	return r
 }
 
 func (g *Gate) logArtifact(it artifact.Item) {
@@ -181,10 +187,16 @@ func (g *Gate) isStopped(ctx context.Context) bool {
 	}
 	f := &g.following
 	suspect := g.Artifacts().Pending > 0 || g.record().Failure.Lasts()
-	if f.stopped || suspect && time.Since(f.tested) >= processInterval {
-		f.stopped = g.commands().findProcess(ctx) == gateway.Stopped
-		f.tested = time.Now()
+	if isDue := f.stopped || suspect && time.Since(f.tested) >= processInterval; !isDue {
+		return false
 	}
+
+	process := g.commands().findProcess(ctx)
+	if f.stopped && process == gateway.Running { // until health has passed, a release cannot count on this gateway
+		g.driver.update(func() { g.facts.Tracker.Started(time.Now()) })
+	}
+	f.stopped = process == gateway.Stopped
+	f.tested = time.Now()
 	return f.stopped
 }
 

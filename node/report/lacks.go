@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/policy/artifact"
 	"github.com/gatesync/gatesync/internal/policy/artifact/wire"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/ready"
@@ -24,8 +23,9 @@ func treesServedBetter(answers []treeAnswer, g ready.Gateway, s *pb.NodeState) (
 		}
 
 		other := lists.Named(s.GetTrees(), name).GetGateway()
-		progress := artifact.Progress{Placed: g.Applied[name], DoneWith: manifest.Revision(other.GetHealthy())}
-		if wire.Decode(other.GetArtifacts()).ServesMore(a.tree.Release.Artifacts(), progress, g.At.Add(-lackNoticeDelay)) {
+		said := wire.Decode(other.GetArtifacts())
+		said.Placed = max(said.Placed, manifest.Revision(other.GetHealthy())) // older versions tell only that
+		if said.ServesMore(a.tree.Release.Artifacts().Summary, g.At.Add(-lackNoticeDelay)) {
 			trees = append(trees, name)
 		}
 	}

@@ -157,6 +157,9 @@ func (a *applications) report(revisionOf func(p manifest.Path, digest string) ma
 		if app.State == artifact.Pending && (r.Open.IsZero() || app.Since.Before(r.Open)) {
 			r.Open, r.Awaited = app.Since, app.Since
 		}
+		if app.State == artifact.Pending && !app.Replaces && !app.isGone() {
+			r.FirstAwaited = append(r.FirstAwaited, p)
+		}
 		if app.Lacked && !app.isGone() {
 			r.Lacks = append(r.Lacks, artifact.Lack{Path: string(p), Revision: it.Revision, Ran: app.Replaces})
 		}

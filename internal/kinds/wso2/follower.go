@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -161,6 +162,7 @@ func (f *follower) Look(facts artifact.Facts) artifact.Report {
 	f.mates = mates
 	f.facts = facts
 	f.readSettings()
+	f.noteSuccessors(around.peers)
 	f.commits.note(facts, f.tree.Ignore, f.layout, f.ledger.Delay)
 	if !f.ledger.Timers.HotDeployment && (facts.Changed || len(facts.Commits) > 0) {
 		_ = f.tree.Use(func(root vfs.FS) error { // the step reports a tree that cannot be read
@@ -196,6 +198,21 @@ func (f *follower) readSettings() {
 	f.ledger.APIsFromDatabase = f.settings.apisFromDatabase
 	f.ledger.RemovesAPIFirst = f.settings.removesAPIFirst
 	f.ledger.Delay = delayFor(f.tree.Delay, f.settings.timers)
+}
+
+// noteSuccessors gives the ledger the new versions of applications that other nodes have.
+func (f *follower) noteSuccessors(peers []artifact.Peer) {
+	var successors map[string]manifest.Path
+	for _, peer := range peers {
+		for _, s := range peer.Said.Successors {
+			successors = remember(successors, s.Application, max(successors[s.Application], s.Path))
+		}
+	}
+
+	if !maps.Equal(successors, f.ledger.Successors) {
+		f.atRest, f.allRun = false, false
+	}
+	f.ledger.Successors = successors
 }
 
 // hasNoLog reports whether the files need not be read, because no log has ever told about them.
@@ -259,7 +276,8 @@ func (f *follower) updateReport(view manifest.View) {
 		f.states.Items = slices.DeleteFunc(f.states.Items, f.isLossOfIgnoredFile)
 	}
 	ledgerRests := f.allRun || f.ledger.AtRest()
-	f.allRun = ledgerRests && len(f.states.Items) == 0 && len(f.states.Outages) == 0
+	awaitsCommit := len(artifact.Unreleased(f.states.Successors, nil)) > 0
+	f.allRun = ledgerRests && !awaitsCommit && len(f.states.Items) == 0 && len(f.states.Outages) == 0
 
 	f.report = f.states
 	f.report.Items = slices.Clip(f.report.Items)

@@ -153,6 +153,12 @@ type Summary struct {
 	Claimed []manifest.Path `json:"-"`
 	// Lacks has the artifacts of which the gateway serves no version, sorted by path.
 	Lacks []Lack `json:"-"`
+	// FirstAwaited has the files that the gateway has yet to load, and in whose place it runs nothing. It is sorted.
+	FirstAwaited []manifest.Path `json:"-"`
+	// Placed is the revision whose files Lacks and FirstAwaited cover, or 0.
+	Placed manifest.Revision `json:"-"`
+	// Successors has the new versions of applications that other nodes may lack, sorted by path.
+	Successors []Successor `json:"-"`
 	// Outages has the services that the gateway has lost to a refused file, sorted by path.
 	Outages []Outage `json:"-"`
 	// TellsLacks is set in a Brief, unless it comes from a version that is too old for Lacks.
@@ -200,7 +206,11 @@ func (s Summary) Brief() Summary {
 	s.WrittenBack = s.WrittenBack[:min(len(s.WrittenBack), MaxWrittenBack)]
 	s.Lacks = s.Lacks[:min(len(s.Lacks), MaxLacks)]
 	s.Outages = s.Outages[:min(len(s.Outages), MaxLacks)]
+	s.Successors = s.Successors[:min(len(s.Successors), MaxLacks)]
 	s.TellsLacks = true
+	if len(s.FirstAwaited) > MaxLacks {
+		s.FirstAwaited, s.Placed = s.FirstAwaited[:MaxLacks], 0
+	}
 	s.Claimed = s.Claimed[:min(len(s.Claimed), MaxWrittenBack)]
 	s.Rereads = s.Rereads[:min(len(s.Rereads), MaxRereads)]
 	all := s.Items

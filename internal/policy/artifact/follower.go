@@ -44,8 +44,6 @@ type Report struct {
 	Saved []manifest.Path
 	// Removed has the committed files that neither the disk nor the gateway has. Their deletion may be about to be committed.
 	Removed []manifest.Path
-	// FirstAwaited has the files that the gateway has yet to load, and in whose place it runs nothing. It may be empty without a lack.
-	FirstAwaited []manifest.Path
 	// Halted is when the gateway has announced its shutdown. It is zero once it starts again.
 	Halted time.Time
 	// Stopped is set if the gateway is known not to run.

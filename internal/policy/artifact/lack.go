@@ -13,13 +13,24 @@ import (
 const MaxLacks = 256
 
 // Lack is a file of which a gateway serves no version. It has refused the file, or has dropped the earlier version a while ago.
-// Other nodes learn only the path.
 type Lack struct {
 	Path       string
 	Revision   manifest.Revision // as in Item
 	Ran        bool              // the gateway served an earlier version until this one came, perhaps from another file
 	LostBeside bool              // the gateway has an Outage for the file that IsBeside
-	Since      time.Time         // see DateLacks
+	Since      time.Time         // see DateLacks; other nodes do not learn it
+}
+
+// Successor is a file that is to replace another version of its application. A node that loses that version first lacks it.
+type Successor struct {
+	Path        manifest.Path
+	Application string
+	Revision    manifest.Revision // as in Item; other nodes do not learn it
+}
+
+// Unreleased returns the successors that are not committed, or that a rollout may keep from some node. r may be nil.
+func Unreleased(all []Successor, r *manifest.Rollout) []Successor {
+	return lists.Filter(all, func(s Successor) bool { return s.Revision == 0 || r != nil && s.Revision > r.Base })
 }
 
 func hasLack(lacks []Lack, path string) bool {
@@ -55,47 +66,26 @@ func (r Report) WithHeldRemovals(isHeld func(manifest.Path) bool) []Lack {
 	return lacks
 }
 
-// Progress is how far another node has come with a tree.
-type Progress struct {
-	Placed   manifest.Revision // its disk has this one
-	DoneWith manifest.Revision // its gateway has answered for each file up to this one
-}
-
 // ServesMore reports whether the gateway runs an artifact that another one has lacked since before some time, and lacks none
-// that the other one has. So of any gateways, one gives way to no other.
-func (s Summary) ServesMore(other Report, own Progress, before time.Time) bool {
+// that the other one has. One rule judges both, so of any gateways, one gives way to no other.
+func (s Summary) ServesMore(other Summary, before time.Time) bool {
 	isKnown := s.TellsLacks && s.Silent == "" && len(s.Lacks) < MaxLacks
-	lacksAnother := slices.ContainsFunc(s.Lacks, func(lack Lack) bool {
-		same, isShared := lists.Find(other.Lacks, func(l Lack) bool { return l.Path == lack.Path })
-		if !isShared {
-			return !slices.Contains(other.FirstAwaited, manifest.Path(lack.Path))
-		}
-		return s.hasLostBeside(lack.Path) && !same.LostBeside
-	})
-	if !isKnown || lacksAnother {
+	if !isKnown || slices.ContainsFunc(s.Lacks, other.serves) {
 		return false
 	}
-	return slices.ContainsFunc(other.Lacks, func(l Lack) bool { return l.Since.Before(before) && s.serves(l, own) })
+	return slices.ContainsFunc(other.Lacks, func(l Lack) bool { return l.Since.Before(before) && s.serves(l) })
 }
 
 // serves reports whether the gateway runs some version of what another one lacks.
 // A gateway that refuses the same file still runs the version beside it, unless it reports the loss of that too.
-func (s Summary) serves(l Lack, own Progress) bool {
-	if hasLack(s.Lacks, l.Path) {
-		return l.LostBeside && !s.hasLostBeside(l.Path)
+func (s Summary) serves(l Lack) bool {
+	if same, isShared := lists.Find(s.Lacks, func(own Lack) bool { return own.Path == l.Path }); isShared {
+		return l.LostBeside && !same.LostBeside
+	}
+	if slices.Contains(s.FirstAwaited, manifest.Path(l.Path)) {
+		return false
 	}
 
-	isUnloaded := func(it Item) bool { return it.Path == l.Path && (it.State == Pending || it.State == NeedsRestart) }
-	hasAnswered := own.DoneWith >= l.Revision || own.Placed >= l.Revision && s.namesAllPending()
-	return l.Ran || hasAnswered && !slices.ContainsFunc(s.Items, isUnloaded)
-}
-
-// namesAllPending reports whether the gateway awaits some files, and so few that a Brief has all of them.
-func (s Summary) namesAllPending() bool {
-	pending := lists.Count(s.Items, func(it Item) bool { return it.State == Pending })
-	return pending > 0 && pending < maxOfRevision
-}
-
-func (s Summary) hasLostBeside(path string) bool {
-	return slices.ContainsFunc(s.Outages, func(o Outage) bool { return string(o.Path) == path && o.IsBeside() })
+	awaitsRestart := slices.ContainsFunc(s.Items, func(it Item) bool { return it.Path == l.Path && it.State == NeedsRestart })
+	return l.Ran || s.Placed >= l.Revision && !awaitsRestart
 }

@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -10,33 +11,49 @@ import (
 func TestWhichGatewayServesMore(t *testing.T) {
 	now := time.Unix(100, 0)
 	shop, faulty := Lack{Path: "shop", Revision: 5}, Lack{Path: "faulty", Revision: 2}
-	tells := func(lacks ...Lack) Summary { return Summary{TellsLacks: true, Lacks: lacks} }
 	lost := Lack{Path: "shop", Revision: 5, Ran: true, LostBeside: true}
-	withOutage := func(o Outage, lacks ...Lack) Summary {
-		return Summary{TellsLacks: true, Lacks: lacks, Outages: []Outage{o}}
+	lostFaulty := Lack{Path: "faulty", Revision: 2, Ran: true, LostBeside: true}
+	update := Lack{Path: "shop", Revision: 6, Ran: true}
+	added := Lack{Path: "new", Revision: 6}
+
+	tells := func(lacks ...Lack) Summary { return Summary{TellsLacks: true, Lacks: lacks, Placed: 5} }
+	awaiting := func(p manifest.Path, s Summary) Summary {
+		s.FirstAwaited = []manifest.Path{p}
+		return s
 	}
+	needsRestart, silent := tells(), tells()
+	needsRestart.Items = []Item{{Path: "shop", State: NeedsRestart}}
+	silent.Silent = "no log"
+
 	for name, c := range map[string]struct {
-		own   []Lack
-		other Summary
-		want  bool
+		own, other Summary
+		want       bool
 	}{
-		"it runs the file":           {[]Lack{shop}, tells(), true},
-		"both lack it":               {[]Lack{shop}, tells(shop), false},
-		"it runs the version before": {[]Lack{lost}, tells(shop), true},
-		"both have lost the service": {[]Lack{lost}, withOutage(Outage{Path: "shop"}, shop), false},
-		"each has lost another one":  {[]Lack{faulty, lost}, withOutage(Outage{Path: "faulty"}, faulty, shop), false},
-		"it has never run the file":  {[]Lack{{Path: "shop", Revision: 5, Ran: true}}, tells(shop), false},
-		"beside a common fault":      {[]Lack{faulty, shop}, tells(faulty), true},
-		"each lacks another one":     {[]Lack{shop}, tells(faulty), false},
-		"a new file on the canary":   {[]Lack{{Path: "new", Revision: 6}}, tells(), false},
-		"an update on the canary":    {[]Lack{{Path: "shop", Revision: 6, Ran: true}}, tells(), true},
-		"it has yet to load it":      {[]Lack{shop}, Summary{TellsLacks: true, Items: []Item{{Path: "shop", State: Pending}}}, false},
-		"its log tells nothing":      {[]Lack{shop}, Summary{TellsLacks: true, Silent: "no log"}, false},
-		"its version does not tell":  {[]Lack{shop}, Summary{}, false},
-		"its report may be outdated": {[]Lack{{Path: "shop", Revision: 5, Since: now}}, tells(), false},
+		"it runs the file":            {tells(shop), tells(), true},
+		"both lack it":                {tells(shop), tells(shop), false},
+		"it runs the version before":  {tells(lost), tells(shop), true},
+		"both have lost the service":  {tells(lost), tells(lost), false},
+		"each has lost another one":   {tells(faulty, lost), tells(lostFaulty, shop), false},
+		"it has never run the file":   {tells(update), tells(shop), false},
+		"beside a common fault":       {tells(faulty, shop), tells(faulty), true},
+		"each lacks another one":      {tells(shop), tells(faulty), false},
+		"a new file on the canary":    {tells(added), tells(), false},
+		"an update on the canary":     {tells(update), tells(), true},
+		"it has yet to load it":       {tells(shop), awaiting("shop", tells()), false},
+		"it awaits another file":      {tells(shop), awaiting("other", tells()), true},
+		"it lacks what this awaits":   {awaiting("faulty", tells(shop)), tells(faulty), true},
+		"it lacks what is yet to be":  {tells(shop), tells(added), true},
+		"it has lost a later update":  {tells(faulty), tells(update), false},
+		"it loads files at its start": {tells(shop), needsRestart, false},
+		"its log tells nothing":       {tells(shop), silent, false},
+		"its version does not tell":   {tells(shop), Summary{Placed: 5}, false},
+		"its report may be outdated":  {tells(Lack{Path: "shop", Revision: 5, Since: now}), tells(), false},
 	} {
-		if got := c.other.ServesMore(Report{Summary: Summary{Lacks: c.own}}, Progress{Placed: 5, DoneWith: 5}, now); got != c.want {
+		if got := c.other.ServesMore(c.own, now); got != c.want {
 			t.Errorf("%s: %t", name, got)
+		}
+		if c.want && c.own.ServesMore(c.other, now) {
+			t.Errorf("%s: each gives way to the other", name)
 		}
 	}
 }
@@ -50,18 +67,22 @@ func TestALackKeepsItsDateAcrossATakeBack(t *testing.T) {
 	}
 }
 
-func TestABusyGatewayMayServeMore(t *testing.T) {
-	now := time.Unix(100, 0)
-	own := Report{Summary: Summary{Lacks: []Lack{{Path: "shop", Revision: 5}}}}
-	busy := Summary{TellsLacks: true, Items: []Item{{Path: "other", State: Pending}}}
-	if !busy.ServesMore(own, Progress{Placed: 5, DoneWith: 2}, now) || busy.ServesMore(own, Progress{Placed: 4, DoneWith: 2}, now) {
-		t.Error("a gateway that awaits only another file serves this one if, and only if, it has the revision")
+func TestABriefWithoutAllAwaitedFilesCoversNoRevision(t *testing.T) {
+	for count, want := range map[int]manifest.Revision{MaxLacks: 5, MaxLacks + 1: 0} {
+		s := Summary{Placed: 5, FirstAwaited: make([]manifest.Path, count)}
+		if got := s.Brief(); got.Placed != want || len(got.FirstAwaited) != MaxLacks {
+			t.Errorf("with %d files, it has %d and covers revision %d", count, len(got.FirstAwaited), got.Placed)
+		}
 	}
+}
 
-	refusing, done := Summary{TellsLacks: true, Lacks: []Lack{{Path: "faulty"}}}, Progress{Placed: 5, DoneWith: 5}
-	own.FirstAwaited = []manifest.Path{"faulty"}
-	if !refusing.ServesMore(own, done, now) {
-		t.Error("a file that neither gateway runs counts against one of them")
+func TestOnlyASuccessorThatSomeNodeMayLackIsAnnounced(t *testing.T) {
+	all := []Successor{{Path: "uncommitted"}, {Path: "old", Revision: 3}, {Path: "tried", Revision: 4}}
+	if got := Unreleased(all, nil); !slices.Equal(got, all[:1]) {
+		t.Errorf("without a rollout: %v", got)
+	}
+	if got := Unreleased(all, &manifest.Rollout{Base: 3, Newest: 4}); !slices.Equal(got, []Successor{all[0], all[2]}) {
+		t.Errorf("in a rollout: %v", got)
 	}
 }
 

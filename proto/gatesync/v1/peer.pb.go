@@ -79,7 +79,7 @@ func (x FollowRedirect_Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowRedirect_Why.Descriptor instead.
 func (FollowRedirect_Why) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{51, 0}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{52, 0}
 }
 
 type HelloRequest struct {
@@ -1626,6 +1626,7 @@ type Artifacts struct {
 	Claimed       [][]byte               `protobuf:"bytes,6,rep,name=claimed,proto3" json:"claimed,omitempty"`    // the paths of its saves that are not whole yet, or have just failed
 	Abstains      bool                   `protobuf:"varint,5,opt,name=abstains,proto3" json:"abstains,omitempty"` // it answers for no change now: it was stopped in good order, or loads files only at a start
 	Outages       []*Outage              `protobuf:"bytes,21,rep,name=outages,proto3" json:"outages,omitempty"`   // missing from older versions
+	Successors    []*Successor           `protobuf:"bytes,22,rep,name=successors,proto3" json:"successors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1716,6 +1717,66 @@ func (x *Artifacts) GetOutages() []*Outage {
 	return nil
 }
 
+func (x *Artifacts) GetSuccessors() []*Successor {
+	if x != nil {
+		return x.Successors
+	}
+	return nil
+}
+
+// Successor is the next version of an application, which a node has and which the others may lack.
+type Successor struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Application   string                 `protobuf:"bytes,2,opt,name=application,proto3" json:"application,omitempty"` // as the gateway's kind names it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Successor) Reset() {
+	*x = Successor{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Successor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Successor) ProtoMessage() {}
+
+func (x *Successor) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Successor.ProtoReflect.Descriptor instead.
+func (*Successor) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Successor) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *Successor) GetApplication() string {
+	if x != nil {
+		return x.Application
+	}
+	return ""
+}
+
 // Outage is a service that a gateway ran, and has lost because it refuses the file that came in its place.
 type Outage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1728,7 +1789,7 @@ type Outage struct {
 
 func (x *Outage) Reset() {
 	*x = Outage{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1740,7 +1801,7 @@ func (x *Outage) String() string {
 func (*Outage) ProtoMessage() {}
 
 func (x *Outage) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1753,7 +1814,7 @@ func (x *Outage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outage.ProtoReflect.Descriptor instead.
 func (*Outage) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Outage) GetPath() []byte {
@@ -1790,7 +1851,7 @@ type Reread struct {
 
 func (x *Reread) Reset() {
 	*x = Reread{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1802,7 +1863,7 @@ func (x *Reread) String() string {
 func (*Reread) ProtoMessage() {}
 
 func (x *Reread) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1815,7 +1876,7 @@ func (x *Reread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reread.ProtoReflect.Descriptor instead.
 func (*Reread) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Reread) GetTenant() string {
@@ -1848,15 +1909,19 @@ func (x *Reread) GetFails() bool {
 
 // LackedArtifacts are the files of which a gateway serves no version.
 type LackedArtifacts struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Paths         [][]byte               `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Paths [][]byte               `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"`
+	// Older versions have none of these.
+	Revisions     []uint64 `protobuf:"varint,2,rep,packed,name=revisions,proto3" json:"revisions,omitempty"` // for each path: the revision of the file, or 0 if the gateway has served an earlier version
+	Awaited       [][]byte `protobuf:"bytes,3,rep,name=awaited,proto3" json:"awaited,omitempty"`             // the files that it has yet to load, and in whose place it runs nothing
+	Placed        uint64   `protobuf:"varint,4,opt,name=placed,proto3" json:"placed,omitempty"`              // both lists cover the files up to this revision; 0: that is not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LackedArtifacts) Reset() {
 	*x = LackedArtifacts{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1868,7 +1933,7 @@ func (x *LackedArtifacts) String() string {
 func (*LackedArtifacts) ProtoMessage() {}
 
 func (x *LackedArtifacts) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1881,7 +1946,7 @@ func (x *LackedArtifacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LackedArtifacts.ProtoReflect.Descriptor instead.
 func (*LackedArtifacts) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LackedArtifacts) GetPaths() [][]byte {
@@ -1889,6 +1954,27 @@ func (x *LackedArtifacts) GetPaths() [][]byte {
 		return x.Paths
 	}
 	return nil
+}
+
+func (x *LackedArtifacts) GetRevisions() []uint64 {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
+func (x *LackedArtifacts) GetAwaited() [][]byte {
+	if x != nil {
+		return x.Awaited
+	}
+	return nil
+}
+
+func (x *LackedArtifacts) GetPlaced() uint64 {
+	if x != nil {
+		return x.Placed
+	}
+	return 0
 }
 
 type Artifact struct {
@@ -1908,7 +1994,7 @@ type Artifact struct {
 
 func (x *Artifact) Reset() {
 	*x = Artifact{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1920,7 +2006,7 @@ func (x *Artifact) String() string {
 func (*Artifact) ProtoMessage() {}
 
 func (x *Artifact) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1933,7 +2019,7 @@ func (x *Artifact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Artifact.ProtoReflect.Descriptor instead.
 func (*Artifact) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Artifact) GetPath() []byte {
@@ -2013,7 +2099,7 @@ type GatewayFailure struct {
 
 func (x *GatewayFailure) Reset() {
 	*x = GatewayFailure{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2025,7 +2111,7 @@ func (x *GatewayFailure) String() string {
 func (*GatewayFailure) ProtoMessage() {}
 
 func (x *GatewayFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2038,7 +2124,7 @@ func (x *GatewayFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GatewayFailure.ProtoReflect.Descriptor instead.
 func (*GatewayFailure) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GatewayFailure) GetRevision() uint64 {
@@ -2088,7 +2174,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2186,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2199,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Obstacle) GetRevision() uint64 {
@@ -2152,7 +2238,7 @@ type HookRun struct {
 
 func (x *HookRun) Reset() {
 	*x = HookRun{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2164,7 +2250,7 @@ func (x *HookRun) String() string {
 func (*HookRun) ProtoMessage() {}
 
 func (x *HookRun) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2177,7 +2263,7 @@ func (x *HookRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookRun.ProtoReflect.Descriptor instead.
 func (*HookRun) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *HookRun) GetHook() string {
@@ -2235,7 +2321,7 @@ type TreeHealth struct {
 
 func (x *TreeHealth) Reset() {
 	*x = TreeHealth{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2333,7 @@ func (x *TreeHealth) String() string {
 func (*TreeHealth) ProtoMessage() {}
 
 func (x *TreeHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2346,7 @@ func (x *TreeHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeHealth.ProtoReflect.Descriptor instead.
 func (*TreeHealth) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TreeHealth) GetBusy() bool {
@@ -2303,7 +2389,7 @@ type TreeRules struct {
 
 func (x *TreeRules) Reset() {
 	*x = TreeRules{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2401,7 @@ func (x *TreeRules) String() string {
 func (*TreeRules) ProtoMessage() {}
 
 func (x *TreeRules) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2414,7 @@ func (x *TreeRules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRules.ProtoReflect.Descriptor instead.
 func (*TreeRules) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TreeRules) GetTree() string {
@@ -2369,7 +2455,7 @@ type TargetState struct {
 
 func (x *TargetState) Reset() {
 	*x = TargetState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2467,7 @@ func (x *TargetState) String() string {
 func (*TargetState) ProtoMessage() {}
 
 func (x *TargetState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2480,7 @@ func (x *TargetState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetState.ProtoReflect.Descriptor instead.
 func (*TargetState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TargetState) GetName() string {
@@ -2465,7 +2551,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2563,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2576,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ProposeRequest) GetCommand() *Command {
@@ -2517,7 +2603,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2529,7 +2615,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2542,7 +2628,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ProposeResponse) GetOutcome() *Outcome {
@@ -2573,7 +2659,7 @@ type AppliedRequest struct {
 
 func (x *AppliedRequest) Reset() {
 	*x = AppliedRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2585,7 +2671,7 @@ func (x *AppliedRequest) String() string {
 func (*AppliedRequest) ProtoMessage() {}
 
 func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2598,7 +2684,7 @@ func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedRequest.ProtoReflect.Descriptor instead.
 func (*AppliedRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AppliedRequest) GetTree() string {
@@ -2646,7 +2732,7 @@ type AppliedResponse struct {
 
 func (x *AppliedResponse) Reset() {
 	*x = AppliedResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2658,7 +2744,7 @@ func (x *AppliedResponse) String() string {
 func (*AppliedResponse) ProtoMessage() {}
 
 func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2671,7 +2757,7 @@ func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedResponse.ProtoReflect.Descriptor instead.
 func (*AppliedResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AppliedResponse) GetApplied() uint64 {
@@ -2698,7 +2784,7 @@ type FlushRequest struct {
 
 func (x *FlushRequest) Reset() {
 	*x = FlushRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2710,7 +2796,7 @@ func (x *FlushRequest) String() string {
 func (*FlushRequest) ProtoMessage() {}
 
 func (x *FlushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2723,7 +2809,7 @@ func (x *FlushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushRequest.ProtoReflect.Descriptor instead.
 func (*FlushRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FlushRequest) GetTrees() []string {
@@ -2748,7 +2834,7 @@ type FlushResponse struct {
 
 func (x *FlushResponse) Reset() {
 	*x = FlushResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2760,7 +2846,7 @@ func (x *FlushResponse) String() string {
 func (*FlushResponse) ProtoMessage() {}
 
 func (x *FlushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2773,7 +2859,7 @@ func (x *FlushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushResponse.ProtoReflect.Descriptor instead.
 func (*FlushResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 type RenewRequest struct {
@@ -2785,7 +2871,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2797,7 +2883,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2810,7 +2896,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RenewRequest) GetCsrDer() []byte {
@@ -2830,7 +2916,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2842,7 +2928,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2855,7 +2941,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RenewResponse) GetCertPem() []byte {
@@ -2882,7 +2968,7 @@ type ManifestRequest struct {
 
 func (x *ManifestRequest) Reset() {
 	*x = ManifestRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +2980,7 @@ func (x *ManifestRequest) String() string {
 func (*ManifestRequest) ProtoMessage() {}
 
 func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +2993,7 @@ func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestRequest.ProtoReflect.Descriptor instead.
 func (*ManifestRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ManifestRequest) GetTree() string {
@@ -2935,7 +3021,7 @@ type ManifestResponse struct {
 
 func (x *ManifestResponse) Reset() {
 	*x = ManifestResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2947,7 +3033,7 @@ func (x *ManifestResponse) String() string {
 func (*ManifestResponse) ProtoMessage() {}
 
 func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2960,7 +3046,7 @@ func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestResponse.ProtoReflect.Descriptor instead.
 func (*ManifestResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ManifestResponse) GetRevision() uint64 {
@@ -2994,7 +3080,7 @@ type ManifestNode struct {
 
 func (x *ManifestNode) Reset() {
 	*x = ManifestNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3092,7 @@ func (x *ManifestNode) String() string {
 func (*ManifestNode) ProtoMessage() {}
 
 func (x *ManifestNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3105,7 @@ func (x *ManifestNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestNode.ProtoReflect.Descriptor instead.
 func (*ManifestNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ManifestNode) GetPath() []byte {
@@ -3047,7 +3133,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3059,7 +3145,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3072,7 +3158,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RemoveMemberRequest) GetId() string {
@@ -3104,7 +3190,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3202,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3215,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 type JoinRequest struct {
@@ -3157,7 +3243,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3169,7 +3255,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3182,7 +3268,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *JoinRequest) GetTokenId() string {
@@ -3311,7 +3397,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3323,7 +3409,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3336,7 +3422,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -3441,7 +3527,7 @@ type ChangeRoleRequest struct {
 
 func (x *ChangeRoleRequest) Reset() {
 	*x = ChangeRoleRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3453,7 +3539,7 @@ func (x *ChangeRoleRequest) String() string {
 func (*ChangeRoleRequest) ProtoMessage() {}
 
 func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3466,7 +3552,7 @@ func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRoleRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ChangeRoleRequest) GetId() string {
@@ -3498,7 +3584,7 @@ type ChangeRoleResponse struct {
 
 func (x *ChangeRoleResponse) Reset() {
 	*x = ChangeRoleResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3510,7 +3596,7 @@ func (x *ChangeRoleResponse) String() string {
 func (*ChangeRoleResponse) ProtoMessage() {}
 
 func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3523,7 +3609,7 @@ func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleResponse.ProtoReflect.Descriptor instead.
 func (*ChangeRoleResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 type TransferRequest struct {
@@ -3535,7 +3621,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3547,7 +3633,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3560,7 +3646,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -3578,7 +3664,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3590,7 +3676,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3603,7 +3689,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 type SeesRequest struct {
@@ -3616,7 +3702,7 @@ type SeesRequest struct {
 
 func (x *SeesRequest) Reset() {
 	*x = SeesRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3628,7 +3714,7 @@ func (x *SeesRequest) String() string {
 func (*SeesRequest) ProtoMessage() {}
 
 func (x *SeesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3641,7 +3727,7 @@ func (x *SeesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesRequest.ProtoReflect.Descriptor instead.
 func (*SeesRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SeesRequest) GetTree() string {
@@ -3669,7 +3755,7 @@ type SeesResponse struct {
 
 func (x *SeesResponse) Reset() {
 	*x = SeesResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3681,7 +3767,7 @@ func (x *SeesResponse) String() string {
 func (*SeesResponse) ProtoMessage() {}
 
 func (x *SeesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3694,7 +3780,7 @@ func (x *SeesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesResponse.ProtoReflect.Descriptor instead.
 func (*SeesResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SeesResponse) GetHas() bool {
@@ -3729,7 +3815,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3741,7 +3827,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3754,7 +3840,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *WhyRequest) GetTree() string {
@@ -3781,7 +3867,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3793,7 +3879,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3806,7 +3892,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *WhyResponse) GetJson() []byte {
@@ -3826,7 +3912,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3838,7 +3924,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3851,7 +3937,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FollowRequest) GetPlace() *FollowPlace {
@@ -3882,7 +3968,7 @@ type FollowPlace struct {
 
 func (x *FollowPlace) Reset() {
 	*x = FollowPlace{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3894,7 +3980,7 @@ func (x *FollowPlace) String() string {
 func (*FollowPlace) ProtoMessage() {}
 
 func (x *FollowPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3907,7 +3993,7 @@ func (x *FollowPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPlace.ProtoReflect.Descriptor instead.
 func (*FollowPlace) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *FollowPlace) GetApplied() uint64 {
@@ -3961,7 +4047,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[49]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3973,7 +4059,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[49]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3986,7 +4072,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FollowResponse) GetPulse() *FollowPulse {
@@ -4059,7 +4145,7 @@ type FollowPulse struct {
 
 func (x *FollowPulse) Reset() {
 	*x = FollowPulse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[50]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4071,7 +4157,7 @@ func (x *FollowPulse) String() string {
 func (*FollowPulse) ProtoMessage() {}
 
 func (x *FollowPulse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[50]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4084,7 +4170,7 @@ func (x *FollowPulse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPulse.ProtoReflect.Descriptor instead.
 func (*FollowPulse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FollowPulse) GetLeader() string {
@@ -4133,7 +4219,7 @@ type FollowRedirect struct {
 
 func (x *FollowRedirect) Reset() {
 	*x = FollowRedirect{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[51]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4145,7 +4231,7 @@ func (x *FollowRedirect) String() string {
 func (*FollowRedirect) ProtoMessage() {}
 
 func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[51]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4158,7 +4244,7 @@ func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRedirect.ProtoReflect.Descriptor instead.
 func (*FollowRedirect) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *FollowRedirect) GetWhy() FollowRedirect_Why {
@@ -4190,7 +4276,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[52]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4202,7 +4288,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[52]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4215,7 +4301,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -4275,7 +4361,7 @@ type FollowSnapshot struct {
 
 func (x *FollowSnapshot) Reset() {
 	*x = FollowSnapshot{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[53]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4287,7 +4373,7 @@ func (x *FollowSnapshot) String() string {
 func (*FollowSnapshot) ProtoMessage() {}
 
 func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[53]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4300,7 +4386,7 @@ func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowSnapshot.ProtoReflect.Descriptor instead.
 func (*FollowSnapshot) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FollowSnapshot) GetIndex() uint64 {
@@ -4357,7 +4443,7 @@ type FormerNode struct {
 
 func (x *FormerNode) Reset() {
 	*x = FormerNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[54]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4369,7 +4455,7 @@ func (x *FormerNode) String() string {
 func (*FormerNode) ProtoMessage() {}
 
 func (x *FormerNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[54]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4382,7 +4468,7 @@ func (x *FormerNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerNode.ProtoReflect.Descriptor instead.
 func (*FormerNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{54}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *FormerNode) GetId() string {
@@ -4416,7 +4502,7 @@ type CheckSilentRequest struct {
 
 func (x *CheckSilentRequest) Reset() {
 	*x = CheckSilentRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[55]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4428,7 +4514,7 @@ func (x *CheckSilentRequest) String() string {
 func (*CheckSilentRequest) ProtoMessage() {}
 
 func (x *CheckSilentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[55]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4441,7 +4527,7 @@ func (x *CheckSilentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSilentRequest.ProtoReflect.Descriptor instead.
 func (*CheckSilentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{55}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CheckSilentRequest) GetId() string {
@@ -4468,7 +4554,7 @@ type CheckSilentResponse struct {
 
 func (x *CheckSilentResponse) Reset() {
 	*x = CheckSilentResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[56]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4480,7 +4566,7 @@ func (x *CheckSilentResponse) String() string {
 func (*CheckSilentResponse) ProtoMessage() {}
 
 func (x *CheckSilentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[56]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4493,7 +4579,7 @@ func (x *CheckSilentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSilentResponse.ProtoReflect.Descriptor instead.
 func (*CheckSilentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{56}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CheckSilentResponse) GetAnswers() bool {
@@ -4521,7 +4607,7 @@ type BalancerState struct {
 
 func (x *BalancerState) Reset() {
 	*x = BalancerState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[57]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4533,7 +4619,7 @@ func (x *BalancerState) String() string {
 func (*BalancerState) ProtoMessage() {}
 
 func (x *BalancerState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[57]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4546,7 +4632,7 @@ func (x *BalancerState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalancerState.ProtoReflect.Descriptor instead.
 func (*BalancerState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{57}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *BalancerState) GetStanding() string {
@@ -4736,7 +4822,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\finconclusive\x18# \x01(\bR\finconclusive\x12\x1d\n" +
 	"\n" +
 	"busy_files\x18$ \x03(\fR\tbusyFiles\x124\n" +
-	"\tartifacts\x18\x14 \x01(\v2\x16.gatesync.v1.ArtifactsR\tartifacts\"\xbb\x02\n" +
+	"\tartifacts\x18\x14 \x01(\v2\x16.gatesync.v1.ArtifactsR\tartifacts\"\xf3\x02\n" +
 	"\tArtifacts\x12\x16\n" +
 	"\x06silent\x18\x01 \x01(\tR\x06silent\x12+\n" +
 	"\x05items\x18\x02 \x03(\v2\x15.gatesync.v1.ArtifactR\x05items\x12!\n" +
@@ -4745,7 +4831,13 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\arereads\x18\x14 \x03(\v2\x13.gatesync.v1.RereadR\arereads\x12\x18\n" +
 	"\aclaimed\x18\x06 \x03(\fR\aclaimed\x12\x1a\n" +
 	"\babstains\x18\x05 \x01(\bR\babstains\x12-\n" +
-	"\aoutages\x18\x15 \x03(\v2\x13.gatesync.v1.OutageR\aoutages\"N\n" +
+	"\aoutages\x18\x15 \x03(\v2\x13.gatesync.v1.OutageR\aoutages\x126\n" +
+	"\n" +
+	"successors\x18\x16 \x03(\v2\x16.gatesync.v1.SuccessorR\n" +
+	"successors\"A\n" +
+	"\tSuccessor\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\fR\x04path\x12 \n" +
+	"\vapplication\x18\x02 \x01(\tR\vapplication\"N\n" +
 	"\x06Outage\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12\x18\n" +
@@ -4754,9 +4846,12 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04told\x18\x03 \x03(\tR\x04told\x12\x14\n" +
-	"\x05fails\x18\x04 \x01(\bR\x05fails\"'\n" +
+	"\x05fails\x18\x04 \x01(\bR\x05fails\"w\n" +
 	"\x0fLackedArtifacts\x12\x14\n" +
-	"\x05paths\x18\x01 \x03(\fR\x05paths\"\xf9\x01\n" +
+	"\x05paths\x18\x01 \x03(\fR\x05paths\x12\x1c\n" +
+	"\trevisions\x18\x02 \x03(\x04R\trevisions\x12\x18\n" +
+	"\aawaited\x18\x03 \x03(\fR\aawaited\x12\x16\n" +
+	"\x06placed\x18\x04 \x01(\x04R\x06placed\"\xf9\x01\n" +
 	"\bArtifact\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x1a\n" +
@@ -5007,7 +5102,7 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_gatesync_v1_peer_proto_goTypes = []any{
 	(FollowRedirect_Why)(0),       // 0: gatesync.v1.FollowRedirect.Why
 	(*HelloRequest)(nil),          // 1: gatesync.v1.HelloRequest
@@ -5024,143 +5119,145 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*HeldDeletionsResponse)(nil), // 12: gatesync.v1.HeldDeletionsResponse
 	(*GatewayState)(nil),          // 13: gatesync.v1.GatewayState
 	(*Artifacts)(nil),             // 14: gatesync.v1.Artifacts
-	(*Outage)(nil),                // 15: gatesync.v1.Outage
-	(*Reread)(nil),                // 16: gatesync.v1.Reread
-	(*LackedArtifacts)(nil),       // 17: gatesync.v1.LackedArtifacts
-	(*Artifact)(nil),              // 18: gatesync.v1.Artifact
-	(*GatewayFailure)(nil),        // 19: gatesync.v1.GatewayFailure
-	(*Obstacle)(nil),              // 20: gatesync.v1.Obstacle
-	(*HookRun)(nil),               // 21: gatesync.v1.HookRun
-	(*TreeHealth)(nil),            // 22: gatesync.v1.TreeHealth
-	(*TreeRules)(nil),             // 23: gatesync.v1.TreeRules
-	(*TargetState)(nil),           // 24: gatesync.v1.TargetState
-	(*ProposeRequest)(nil),        // 25: gatesync.v1.ProposeRequest
-	(*ProposeResponse)(nil),       // 26: gatesync.v1.ProposeResponse
-	(*AppliedRequest)(nil),        // 27: gatesync.v1.AppliedRequest
-	(*AppliedResponse)(nil),       // 28: gatesync.v1.AppliedResponse
-	(*FlushRequest)(nil),          // 29: gatesync.v1.FlushRequest
-	(*FlushResponse)(nil),         // 30: gatesync.v1.FlushResponse
-	(*RenewRequest)(nil),          // 31: gatesync.v1.RenewRequest
-	(*RenewResponse)(nil),         // 32: gatesync.v1.RenewResponse
-	(*ManifestRequest)(nil),       // 33: gatesync.v1.ManifestRequest
-	(*ManifestResponse)(nil),      // 34: gatesync.v1.ManifestResponse
-	(*ManifestNode)(nil),          // 35: gatesync.v1.ManifestNode
-	(*RemoveMemberRequest)(nil),   // 36: gatesync.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),  // 37: gatesync.v1.RemoveMemberResponse
-	(*JoinRequest)(nil),           // 38: gatesync.v1.JoinRequest
-	(*JoinResponse)(nil),          // 39: gatesync.v1.JoinResponse
-	(*ChangeRoleRequest)(nil),     // 40: gatesync.v1.ChangeRoleRequest
-	(*ChangeRoleResponse)(nil),    // 41: gatesync.v1.ChangeRoleResponse
-	(*TransferRequest)(nil),       // 42: gatesync.v1.TransferRequest
-	(*TransferResponse)(nil),      // 43: gatesync.v1.TransferResponse
-	(*SeesRequest)(nil),           // 44: gatesync.v1.SeesRequest
-	(*SeesResponse)(nil),          // 45: gatesync.v1.SeesResponse
-	(*WhyRequest)(nil),            // 46: gatesync.v1.WhyRequest
-	(*WhyResponse)(nil),           // 47: gatesync.v1.WhyResponse
-	(*FollowRequest)(nil),         // 48: gatesync.v1.FollowRequest
-	(*FollowPlace)(nil),           // 49: gatesync.v1.FollowPlace
-	(*FollowResponse)(nil),        // 50: gatesync.v1.FollowResponse
-	(*FollowPulse)(nil),           // 51: gatesync.v1.FollowPulse
-	(*FollowRedirect)(nil),        // 52: gatesync.v1.FollowRedirect
-	(*LogEntry)(nil),              // 53: gatesync.v1.LogEntry
-	(*FollowSnapshot)(nil),        // 54: gatesync.v1.FollowSnapshot
-	(*FormerNode)(nil),            // 55: gatesync.v1.FormerNode
-	(*CheckSilentRequest)(nil),    // 56: gatesync.v1.CheckSilentRequest
-	(*CheckSilentResponse)(nil),   // 57: gatesync.v1.CheckSilentResponse
-	(*BalancerState)(nil),         // 58: gatesync.v1.BalancerState
-	nil,                           // 59: gatesync.v1.NodeState.SilentMsEntry
-	nil,                           // 60: gatesync.v1.JoinResponse.RootAccessEntry
-	(*Member)(nil),                // 61: gatesync.v1.Member
-	(*Command)(nil),               // 62: gatesync.v1.Command
-	(*Outcome)(nil),               // 63: gatesync.v1.Outcome
-	(*PutTree)(nil),               // 64: gatesync.v1.PutTree
-	(*Node)(nil),                  // 65: gatesync.v1.Node
-	(*ClusterRules)(nil),          // 66: gatesync.v1.ClusterRules
+	(*Successor)(nil),             // 15: gatesync.v1.Successor
+	(*Outage)(nil),                // 16: gatesync.v1.Outage
+	(*Reread)(nil),                // 17: gatesync.v1.Reread
+	(*LackedArtifacts)(nil),       // 18: gatesync.v1.LackedArtifacts
+	(*Artifact)(nil),              // 19: gatesync.v1.Artifact
+	(*GatewayFailure)(nil),        // 20: gatesync.v1.GatewayFailure
+	(*Obstacle)(nil),              // 21: gatesync.v1.Obstacle
+	(*HookRun)(nil),               // 22: gatesync.v1.HookRun
+	(*TreeHealth)(nil),            // 23: gatesync.v1.TreeHealth
+	(*TreeRules)(nil),             // 24: gatesync.v1.TreeRules
+	(*TargetState)(nil),           // 25: gatesync.v1.TargetState
+	(*ProposeRequest)(nil),        // 26: gatesync.v1.ProposeRequest
+	(*ProposeResponse)(nil),       // 27: gatesync.v1.ProposeResponse
+	(*AppliedRequest)(nil),        // 28: gatesync.v1.AppliedRequest
+	(*AppliedResponse)(nil),       // 29: gatesync.v1.AppliedResponse
+	(*FlushRequest)(nil),          // 30: gatesync.v1.FlushRequest
+	(*FlushResponse)(nil),         // 31: gatesync.v1.FlushResponse
+	(*RenewRequest)(nil),          // 32: gatesync.v1.RenewRequest
+	(*RenewResponse)(nil),         // 33: gatesync.v1.RenewResponse
+	(*ManifestRequest)(nil),       // 34: gatesync.v1.ManifestRequest
+	(*ManifestResponse)(nil),      // 35: gatesync.v1.ManifestResponse
+	(*ManifestNode)(nil),          // 36: gatesync.v1.ManifestNode
+	(*RemoveMemberRequest)(nil),   // 37: gatesync.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),  // 38: gatesync.v1.RemoveMemberResponse
+	(*JoinRequest)(nil),           // 39: gatesync.v1.JoinRequest
+	(*JoinResponse)(nil),          // 40: gatesync.v1.JoinResponse
+	(*ChangeRoleRequest)(nil),     // 41: gatesync.v1.ChangeRoleRequest
+	(*ChangeRoleResponse)(nil),    // 42: gatesync.v1.ChangeRoleResponse
+	(*TransferRequest)(nil),       // 43: gatesync.v1.TransferRequest
+	(*TransferResponse)(nil),      // 44: gatesync.v1.TransferResponse
+	(*SeesRequest)(nil),           // 45: gatesync.v1.SeesRequest
+	(*SeesResponse)(nil),          // 46: gatesync.v1.SeesResponse
+	(*WhyRequest)(nil),            // 47: gatesync.v1.WhyRequest
+	(*WhyResponse)(nil),           // 48: gatesync.v1.WhyResponse
+	(*FollowRequest)(nil),         // 49: gatesync.v1.FollowRequest
+	(*FollowPlace)(nil),           // 50: gatesync.v1.FollowPlace
+	(*FollowResponse)(nil),        // 51: gatesync.v1.FollowResponse
+	(*FollowPulse)(nil),           // 52: gatesync.v1.FollowPulse
+	(*FollowRedirect)(nil),        // 53: gatesync.v1.FollowRedirect
+	(*LogEntry)(nil),              // 54: gatesync.v1.LogEntry
+	(*FollowSnapshot)(nil),        // 55: gatesync.v1.FollowSnapshot
+	(*FormerNode)(nil),            // 56: gatesync.v1.FormerNode
+	(*CheckSilentRequest)(nil),    // 57: gatesync.v1.CheckSilentRequest
+	(*CheckSilentResponse)(nil),   // 58: gatesync.v1.CheckSilentResponse
+	(*BalancerState)(nil),         // 59: gatesync.v1.BalancerState
+	nil,                           // 60: gatesync.v1.NodeState.SilentMsEntry
+	nil,                           // 61: gatesync.v1.JoinResponse.RootAccessEntry
+	(*Member)(nil),                // 62: gatesync.v1.Member
+	(*Command)(nil),               // 63: gatesync.v1.Command
+	(*Outcome)(nil),               // 64: gatesync.v1.Outcome
+	(*PutTree)(nil),               // 65: gatesync.v1.PutTree
+	(*Node)(nil),                  // 66: gatesync.v1.Node
+	(*ClusterRules)(nil),          // 67: gatesync.v1.ClusterRules
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	61, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	62, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	61, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	62, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
 	10, // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
-	24, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
+	25, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
 	9,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
 	8,  // 9: gatesync.v1.NodeState.check:type_name -> gatesync.v1.StateCheck
 	7,  // 10: gatesync.v1.NodeState.shortfall:type_name -> gatesync.v1.Shortfall
-	59, // 11: gatesync.v1.NodeState.silent_ms:type_name -> gatesync.v1.NodeState.SilentMsEntry
+	60, // 11: gatesync.v1.NodeState.silent_ms:type_name -> gatesync.v1.NodeState.SilentMsEntry
 	6,  // 12: gatesync.v1.NodeState.links:type_name -> gatesync.v1.LinkState
 	4,  // 13: gatesync.v1.NodeState.turn:type_name -> gatesync.v1.TurnState
 	5,  // 14: gatesync.v1.NodeState.findings:type_name -> gatesync.v1.SharedFinding
-	58, // 15: gatesync.v1.NodeState.balancer:type_name -> gatesync.v1.BalancerState
-	23, // 16: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
-	21, // 17: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
-	22, // 18: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
+	59, // 15: gatesync.v1.NodeState.balancer:type_name -> gatesync.v1.BalancerState
+	24, // 16: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
+	22, // 17: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
+	23, // 18: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
 	13, // 19: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
-	20, // 20: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
-	19, // 21: gatesync.v1.GatewayState.failure:type_name -> gatesync.v1.GatewayFailure
+	21, // 20: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
+	20, // 21: gatesync.v1.GatewayState.failure:type_name -> gatesync.v1.GatewayFailure
 	14, // 22: gatesync.v1.GatewayState.artifacts:type_name -> gatesync.v1.Artifacts
-	18, // 23: gatesync.v1.Artifacts.items:type_name -> gatesync.v1.Artifact
-	17, // 24: gatesync.v1.Artifacts.lacks:type_name -> gatesync.v1.LackedArtifacts
-	16, // 25: gatesync.v1.Artifacts.rereads:type_name -> gatesync.v1.Reread
-	15, // 26: gatesync.v1.Artifacts.outages:type_name -> gatesync.v1.Outage
-	62, // 27: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	63, // 28: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
-	10, // 29: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
-	35, // 30: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	64, // 31: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	65, // 32: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
-	55, // 33: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
-	61, // 34: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	64, // 35: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
-	23, // 36: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	66, // 37: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
-	60, // 38: gatesync.v1.JoinResponse.root_access:type_name -> gatesync.v1.JoinResponse.RootAccessEntry
-	49, // 39: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	51, // 40: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	53, // 41: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	54, // 42: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	52, // 43: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 44: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	61, // 45: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	1,  // 46: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	25, // 47: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	27, // 48: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	29, // 49: gatesync.v1.Cluster.Flush:input_type -> gatesync.v1.FlushRequest
-	31, // 50: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	33, // 51: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	36, // 52: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	36, // 53: gatesync.v1.Cluster.PreviewRemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	40, // 54: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	42, // 55: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	44, // 56: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	46, // 57: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	11, // 58: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
-	56, // 59: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
-	38, // 60: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	48, // 61: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 62: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	26, // 63: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	28, // 64: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	30, // 65: gatesync.v1.Cluster.Flush:output_type -> gatesync.v1.FlushResponse
-	32, // 66: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	34, // 67: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	37, // 68: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	37, // 69: gatesync.v1.Cluster.PreviewRemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	41, // 70: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	43, // 71: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	45, // 72: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	47, // 73: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	12, // 74: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
-	57, // 75: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
-	39, // 76: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	50, // 77: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	62, // [62:78] is the sub-list for method output_type
-	46, // [46:62] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	19, // 23: gatesync.v1.Artifacts.items:type_name -> gatesync.v1.Artifact
+	18, // 24: gatesync.v1.Artifacts.lacks:type_name -> gatesync.v1.LackedArtifacts
+	17, // 25: gatesync.v1.Artifacts.rereads:type_name -> gatesync.v1.Reread
+	16, // 26: gatesync.v1.Artifacts.outages:type_name -> gatesync.v1.Outage
+	15, // 27: gatesync.v1.Artifacts.successors:type_name -> gatesync.v1.Successor
+	63, // 28: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	64, // 29: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	10, // 30: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
+	36, // 31: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
+	65, // 32: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	66, // 33: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	56, // 34: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
+	62, // 35: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	65, // 36: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	24, // 37: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
+	67, // 38: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
+	61, // 39: gatesync.v1.JoinResponse.root_access:type_name -> gatesync.v1.JoinResponse.RootAccessEntry
+	50, // 40: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	52, // 41: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	54, // 42: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	55, // 43: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	53, // 44: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 45: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	62, // 46: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	1,  // 47: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	26, // 48: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	28, // 49: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	30, // 50: gatesync.v1.Cluster.Flush:input_type -> gatesync.v1.FlushRequest
+	32, // 51: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	34, // 52: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	37, // 53: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	37, // 54: gatesync.v1.Cluster.PreviewRemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	41, // 55: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	43, // 56: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	45, // 57: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	47, // 58: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	11, // 59: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	57, // 60: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
+	39, // 61: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	49, // 62: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 63: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	27, // 64: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	29, // 65: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	31, // 66: gatesync.v1.Cluster.Flush:output_type -> gatesync.v1.FlushResponse
+	33, // 67: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	35, // 68: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	38, // 69: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	38, // 70: gatesync.v1.Cluster.PreviewRemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	42, // 71: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	44, // 72: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	46, // 73: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	48, // 74: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	12, // 75: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	58, // 76: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
+	40, // 77: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	51, // 78: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	63, // [63:79] is the sub-list for method output_type
+	47, // [47:63] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -5177,7 +5274,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   60,
+			NumMessages:   61,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -25,6 +25,12 @@ func applicationOf(f *file) string {
 	return cmp.Or(f.Provides.Application, f.Known)
 }
 
+// applicationKey returns the nameKey that all versions of a known file share.
+func (l *Ledger) applicationKey(p manifest.Path) string {
+	id, _ := l.Layout.split(p)
+	return nameKey(id, l.Layout.KindOf(p), applicationOf(l.Files[p]))
+}
+
 // undeploysFirst reports whether the gateway drops the earlier version of a file before it loads the next.
 func (l *Ledger) undeploysFirst(p manifest.Path) bool {
 	kind := l.Layout.KindOf(p)
@@ -37,7 +43,7 @@ func (l *Ledger) serviceKeys(p manifest.Path, car *provides.CAR) []string {
 	switch l.Layout.KindOf(p) {
 	case CARs:
 		keys := lists.Map(car.AllServices(), func(s provides.Service) string { return serviceKey(id, s) })
-		return append([]string{nameKey(id, CARs, applicationOf(l.Files[p]))}, keys...)
+		return append([]string{l.applicationKey(p)}, keys...)
 	case DataServices:
 		return []string{l.keyOf(p)}
 	}
@@ -93,6 +99,9 @@ func (l *Ledger) dropOf(p manifest.Path, f *file) (string, bool) {
 
 // reviewDrops notes the outages, and forgets the services that run again or were removed.
 func (l *Ledger) reviewDrops() {
+	for _, p := range l.superseded() {
+		l.dropped(p, l.Files[p].Since)
+	}
 	if len(l.Drops) == 0 && len(l.Outages) == 0 {
 		return
 	}
@@ -101,7 +110,7 @@ func (l *Ledger) reviewDrops() {
 	for p, f := range l.allBundles() {
 		state := expected
 		switch {
-		case f.Gone() && l.in.Now.Sub(f.Since) >= gapTime:
+		case f.Gone() && l.in.Now.Sub(f.Since) >= gapTime && l.successorOf(p) == "":
 			continue
 		case !f.Gone() && (f.isRunning() || f.isPartial() && !l.lacksService(p, f)):
 			state = running
@@ -185,7 +194,10 @@ func (l *Ledger) isUnserved(p manifest.Path, f *file) bool {
 }
 
 // lackOf reports whether the gateway lacks the artifact of an item. It does not lack a new one that it has yet to load.
-func (l *Ledger) lackOf(p manifest.Path, f *file, it artifact.Item, committed func(manifest.Path) Committed) (artifact.Lack, bool) {
+// withdrawn is the result of withdrawnApplications.
+func (l *Ledger) lackOf(
+	p manifest.Path, f *file, it artifact.Item, committed func(manifest.Path) Committed, withdrawn map[string]bool,
+) (artifact.Lack, bool) {
 	runsOtherVersion := f.Refusal != nil && f.Refusal.Rival != "" && !f.isPartial()
 	if !l.isUnserved(p, f) || runsOtherVersion || f.IsHearsay {
 		return artifact.Lack{}, false
@@ -199,10 +211,32 @@ func (l *Ledger) lackOf(p manifest.Path, f *file, it artifact.Item, committed fu
 		lack.Ran = l.in.Now.Sub(l.Drops[key].At) >= gapTime
 	}
 
-	isTriedAgain := f.isProvisional() || f.EarlierError != ""
+	followsRefusal := f.EarlierError != "" || len(withdrawn) > 0 && withdrawn[l.applicationKey(p)]
+	isTriedAgain := f.isProvisional() || followsRefusal && !l.hasWholeStandIn(p, f)
 	refusesCommitted := (it.State == artifact.Refused || isTriedAgain) && lack.Revision > 0
 	lack.Ran = lack.Ran || f.Ran && refusesCommitted
 	return lack, lack.Ran || refusesCommitted
+}
+
+// withdrawnApplications returns the applicationKeys of the refused CARs that were deleted since the last poll.
+func (l *Ledger) withdrawnApplications() map[string]bool {
+	withdrawn := map[string]bool{}
+	for p, f := range l.allBundles() {
+		if f.Gone() && f.EarlierError != "" {
+			withdrawn[l.applicationKey(p)] = true
+		}
+	}
+	return withdrawn
+}
+
+// hasWholeStandIn reports whether the gateway runs another version of a CAR, and has each service that clients call in this one.
+func (l *Ledger) hasWholeStandIn(p manifest.Path, f *file) bool {
+	if l.Layout.KindOf(p) != CARs || l.otherVersionOf(p) == "" {
+		return false
+	}
+
+	isLacked := func(s provides.Service) bool { return s.IsCalled() && l.holderOf(p, s) == "" }
+	return !slices.ContainsFunc(f.Provides.AllServices(), isLacked)
 }
 
 // neededPart is a sequence, an endpoint, a template or a local entry that a CAR names.
@@ -254,6 +288,7 @@ func (l *Ledger) firstAwaited() (files []manifest.Path) {
 			files = append(files, p)
 		}
 	}
+	slices.Sort(files)
 	return files
 }
 
@@ -270,7 +305,7 @@ func (l *Ledger) heldByCARs() heldKeys {
 		}
 
 		id, _ := l.Layout.split(p)
-		held.applications[nameKey(id, CARs, applicationOf(f))] = true
+		held.applications[l.applicationKey(p)] = true
 		for _, s := range f.inMemory().AllServices() {
 			if !slices.Contains(f.Missing, s) {
 				held.services[nameKey(id, s.Kind, s.Logged())] = true
@@ -292,5 +327,5 @@ func (l *Ledger) hasStandIn(p manifest.Path, f *file, held heldKeys) bool {
 		key := nameKey(id, s.Kind, s.Logged())
 		return held.services[key] || slices.ContainsFunc(l.withName(key), mayRun)
 	}
-	return held.applications[nameKey(id, CARs, applicationOf(f))] || slices.ContainsFunc(f.Provides.AllServices(), isHeld)
+	return held.applications[l.applicationKey(p)] || slices.ContainsFunc(f.Provides.AllServices(), isHeld)
 }

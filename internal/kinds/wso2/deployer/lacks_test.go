@@ -214,3 +214,27 @@ func TestATenantThatLoadsOwesALineForItsCAR(t *testing.T) {
 	s.idle(time.Minute)
 	s.wantAt(p, artifact.Pending, "")
 }
+
+func TestARefusedCARIsLackedUntilItsNextVersionRuns(t *testing.T) {
+	s := runningWith(t, micro(), "other.car")
+	s.place(apim.Missing, "shop_1.car")
+	s.pass(time.Minute)
+	s.wantLacks("shop_1.car")
+
+	s.place("", "shop_1.car")
+	s.place("v2", "shop_2.car", "new.car")
+	s.step()
+	s.wantLacks("shop_2.car")
+
+	s.pass(20 * time.Second)
+	s.wantLacks()
+}
+
+func TestACARThatIsTriedBesideItsRunningVersionIsNoLack(t *testing.T) {
+	s := runningWith(t, micro(), "shop_1.car")
+	s.place("v2", "shop_2.car", "new.car")
+	for range 60 {
+		s.pass(time.Second)
+		s.wantLacks()
+	}
+}

@@ -105,6 +105,7 @@ func (l *Ledger) Report(committed func(manifest.Path) Committed) (r artifact.Rep
 	for _, lost := range l.Losses {
 		r.Add(l.itemOfLoss(lost))
 	}
+	withdrawn := l.withdrawnApplications()
 	for p, f := range l.Files {
 		if main := l.brokenAPI(p, f, committed); main != "" {
 			why := fmt.Sprintf("this node lacks %q", p)
@@ -127,7 +128,7 @@ func (l *Ledger) Report(committed func(manifest.Path) Committed) (r artifact.Rep
 		if it.State == artifact.Refused && f.Refusal.Restored {
 			r.WrittenBack = append(r.WrittenBack, f.Digest)
 		}
-		if lack, lacks := l.lackOf(p, f, it, committed); lacks {
+		if lack, lacks := l.lackOf(p, f, it, committed, withdrawn); lacks {
 			r.Lacks = append(r.Lacks, lack)
 		}
 		r.Open = earlier(r.Open, f.openSince())
@@ -138,7 +139,9 @@ func (l *Ledger) Report(committed func(manifest.Path) Committed) (r artifact.Rep
 	l.addSaves(&r)
 	l.addStrays(&r)
 	r.Lacks = append(r.Lacks, l.lacksOfOutgoing()...)
-	if len(r.Lacks)+len(r.Removed) > 0 { // only then does the node compare its gateway with the others
+	r.Lacks = append(r.Lacks, l.lacksOfSuccessors()...)
+	r.Successors = l.successors(committed)
+	if !r.Open.IsZero() {
 		r.FirstAwaited = l.firstAwaited()
 	}
 

@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"slices"
+
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
@@ -14,11 +16,12 @@ func Encode(s *artifact.Summary) *pb.Artifacts {
 		return nil
 	}
 	m := &pb.Artifacts{Silent: s.Silent, Items: lists.Map(s.Items, EncodeItem), WrittenBack: s.WrittenBack, Abstains: s.Abstains}
-	m.Claimed = lists.Map(s.Claimed, func(p manifest.Path) []byte { return []byte(p) })
+	m.Claimed = lists.Map(s.Claimed, encodePath)
 	m.Rereads = lists.Map(s.Rereads, encodeReread)
 	m.Outages = lists.Map(s.Outages, encodeOutage)
+	m.Successors = lists.Map(s.Successors, encodeSuccessor)
 	if s.TellsLacks {
-		m.Lacks = &pb.LackedArtifacts{Paths: lists.Map(s.Lacks, func(l artifact.Lack) []byte { return []byte(l.Path) })}
+		m.Lacks = encodeLacks(s)
 	}
 	return m
 }
@@ -43,21 +46,28 @@ func plain(text string) string { return cluster.PlainText(text, maxText) }
 
 // Decode returns the summary in a message, which may be nil. It has no counts and no remedy. Its texts can be printed.
 func Decode(m *pb.Artifacts) artifact.Summary {
-	items := m.GetItems()[:min(len(m.GetItems()), artifact.MaxItems)]
-	digests := m.GetWrittenBack()[:min(len(m.GetWrittenBack()), artifact.MaxWrittenBack)]
-	lacks := m.GetLacks().GetPaths()
-	lacks = lacks[:min(len(lacks), artifact.MaxLacks)]
-	claimed := m.GetClaimed()[:min(len(m.GetClaimed()), artifact.MaxWrittenBack)]
-	rereads := m.GetRereads()[:min(len(m.GetRereads()), artifact.MaxRereads)]
-	outages := m.GetOutages()[:min(len(m.GetOutages()), artifact.MaxLacks)]
+	outages := lists.Map(atMost(m.GetOutages(), artifact.MaxLacks), decodeOutage)
 	return artifact.Summary{
-		Outages: lists.Map(outages, decodeOutage),
-		Rereads: lists.Map(rereads, decodeReread),
-		Claimed: lists.Map(claimed, func(p []byte) manifest.Path { return manifest.Path(p[:min(len(p), maxText)]) }),
-		Silent:  plain(m.GetSilent()), Items: lists.Map(items, DecodeItem), WrittenBack: lists.Map(digests, plain),
-		Lacks: lists.Map(lacks, decodeLack), TellsLacks: m.GetLacks() != nil, Abstains: m.GetAbstains(),
+		Silent:       plain(m.GetSilent()),
+		Abstains:     m.GetAbstains(),
+		Items:        lists.Map(atMost(m.GetItems(), artifact.MaxItems), DecodeItem),
+		WrittenBack:  lists.Map(atMost(m.GetWrittenBack(), artifact.MaxWrittenBack), plain),
+		Claimed:      lists.Map(atMost(m.GetClaimed(), artifact.MaxWrittenBack), decodePath),
+		Rereads:      lists.Map(atMost(m.GetRereads(), artifact.MaxRereads), decodeReread),
+		Outages:      outages,
+		TellsLacks:   m.GetLacks() != nil,
+		Lacks:        decodeLacks(m.GetLacks(), outages),
+		FirstAwaited: lists.Map(atMost(m.GetLacks().GetAwaited(), artifact.MaxLacks), decodePath),
+		Placed:       manifest.Revision(m.GetLacks().GetPlaced()),
+		Successors:   lists.Map(atMost(m.GetSuccessors(), artifact.MaxLacks), decodeSuccessor),
 	}
 }
+
+func atMost[T any](all []T, limit int) []T { return all[:min(len(all), limit)] }
+
+func encodePath(p manifest.Path) []byte { return []byte(p) }
+
+func decodePath(p []byte) manifest.Path { return manifest.Path(atMost(p, maxText)) }
 
 func encodeReread(r artifact.Reread) *pb.Reread {
 	return &pb.Reread{Tenant: plain(r.Tenant), Revision: uint64(r.Revision), Told: r.Told, Fails: r.Fails}
@@ -75,8 +85,40 @@ func decodeOutage(m *pb.Outage) artifact.Outage {
 	return artifact.Outage{Path: manifest.Path(m.GetPath()), Digest: m.GetDigest(), Earlier: manifest.Path(m.GetEarlier())}
 }
 
-func decodeLack(path []byte) artifact.Lack {
-	return artifact.Lack{Path: string(path[:min(len(path), maxText)])}
+func encodeLacks(s *artifact.Summary) *pb.LackedArtifacts {
+	m := &pb.LackedArtifacts{Awaited: lists.Map(s.FirstAwaited, encodePath), Placed: uint64(s.Placed)}
+	for _, l := range s.Lacks {
+		if l.Ran {
+			l.Revision = 0
+		}
+		m.Paths = append(m.Paths, []byte(l.Path))
+		m.Revisions = append(m.Revisions, uint64(l.Revision))
+	}
+	return m
+}
+
+// decodeLacks takes each lack of an older version for the loss of a service, which counts most against its gateway.
+func decodeLacks(m *pb.LackedArtifacts, outages []artifact.Outage) (lacks []artifact.Lack) {
+	for i, encoded := range atMost(m.GetPaths(), artifact.MaxLacks) {
+		p := decodePath(encoded)
+		l := artifact.Lack{Path: string(p)}
+		if i < len(m.GetRevisions()) {
+			l.Revision = manifest.Revision(m.GetRevisions()[i])
+		}
+
+		l.Ran = l.Revision == 0
+		l.LostBeside = slices.ContainsFunc(outages, func(o artifact.Outage) bool { return o.Path == p && o.IsBeside() })
+		lacks = append(lacks, l)
+	}
+	return lacks
+}
+
+func encodeSuccessor(s artifact.Successor) *pb.Successor {
+	return &pb.Successor{Path: encodePath(s.Path), Application: plain(s.Application)}
+}
+
+func decodeSuccessor(m *pb.Successor) artifact.Successor {
+	return artifact.Successor{Path: decodePath(m.GetPath()), Application: plain(m.GetApplication())}
 }
 
 // DecodeItem is Decode for one file.
