@@ -122,6 +122,7 @@ func (b *Balancers) Readmitting(now time.Time) bool {
 // asker is one series of checks.
 type asker struct {
 	checks          []check
+	usual           time.Duration // see interval
 	agent           string
 	mayHideOthers   bool // its source is so new that a slower series may yet begin
 	isBetween       bool // its source has a faster series
@@ -131,9 +132,8 @@ type asker struct {
 
 // mayStandFor returns how many checks of a balancer the series may consist of.
 func (a asker) mayStandFor() int {
-	usual := interval(a.checks)
-	isStock := (usual - stockRhythm).Abs() <= stockRhythm/8
-	if usual <= pairRhythm && !isStock {
+	isStock := (a.usual - stockRhythm).Abs() <= stockRhythm/8
+	if a.usual <= pairRhythm && !isStock {
 		return 2
 	}
 	return 1
@@ -168,6 +168,7 @@ func (b *Balancers) askers(now time.Time) (all []asker) {
 			if layer < maxRhythms {
 				a.checks, checks = splitRhythm(a.checks)
 			}
+			a.usual = interval(a.checks)
 			if a.goesOn(now) {
 				all = append(all, a)
 			}
@@ -189,12 +190,12 @@ func (b *Balancers) regularAskers(now time.Time) []asker {
 // mayBePerson reports whether the checks come between those of another series, or seldom and from a program that people type.
 func (a asker) mayBePerson() bool {
 	isTyped := strings.HasPrefix(a.agent, "curl/") || strings.HasPrefix(a.agent, "Wget/")
-	return a.isBetween || isTyped && interval(a.checks) >= SlowRhythm
+	return a.isBetween || isTyped && a.usual >= SlowRhythm
 }
 
 // keepsRhythm reports whether the last two checks have come at the usual distance, and the next one is not overdue.
 func (a asker) keepsRhythm(now time.Time) bool {
-	usual, n := interval(a.checks), len(a.checks)
+	usual, n := a.usual, len(a.checks)
 	isUsual := func(i int) bool { return (a.checks[i].at.Sub(a.checks[i-1].at) - usual).Abs() <= usual/8 }
 	return n > 2 && isUsual(n-1) && isUsual(n-2) && now.Sub(a.checks[n-1].at) < usual*3/2
 }
@@ -202,6 +203,7 @@ func (a asker) keepsRhythm(now time.Time) bool {
 // splitRhythm separates the checks that keep the usual distance from those that come in between.
 func splitRhythm(checks []check) (regular, between []check) {
 	tooSoon := interval(checks) * 3 / 5
+	regular = make([]check, 0, len(checks))
 	for _, c := range checks {
 		if len(regular) > 0 && c.at.Sub(regular[len(regular)-1].at) < tooSoon {
 			between = append(between, c)
@@ -214,7 +216,7 @@ func splitRhythm(checks []check) (regular, between []check) {
 
 // interval returns the usual distance of checks, or 0 for a single one. It prefers the longer ones, because other series cut them.
 func interval(checks []check) time.Duration {
-	var gaps []time.Duration
+	gaps := make([]time.Duration, 0, len(checks))
 	for i := 1; i < len(checks); i++ {
 		gaps = append(gaps, checks[i].at.Sub(checks[i-1].at))
 	}
@@ -229,15 +231,14 @@ func interval(checks []check) time.Duration {
 func (a asker) goesOn(now time.Time) bool {
 	last := a.checks[len(a.checks)-1]
 	silence := now.Sub(last.at)
-	usual := interval(a.checks)
-	if usual == 0 || usual > slowestRhythm {
+	if a.usual == 0 || a.usual > slowestRhythm {
 		return silence < noticeTime
 	}
 
 	if a.maySlowDown && !last.ready && silence < slowestRhythm {
 		return true
 	}
-	return silence < usual*3/2+BalancerTime
+	return silence < a.usual*3/2+BalancerTime
 }
 
 // told counts the latest checks in a span of time that have had the same answer.

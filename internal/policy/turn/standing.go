@@ -66,7 +66,7 @@ func (b *Balancers) IsNew(now time.Time) bool { return now.Sub(b.since) < 2*slow
 // Slowest returns the longest interval of a regular asker, or 0 if there is none.
 func (b *Balancers) Slowest(now time.Time) (slowest time.Duration) {
 	for _, a := range b.regularAskers(now) {
-		slowest = max(slowest, interval(a.checks), time.Millisecond)
+		slowest = max(slowest, a.usual, time.Millisecond)
 	}
 	return slowest
 }
