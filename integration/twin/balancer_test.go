@@ -2,6 +2,7 @@ package twin
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -51,13 +52,14 @@ type server struct {
 // balancer is that of the guide. Beside a shared directory, it checks only the ports.
 type balancer struct {
 	asksReadyz bool
+	tell       func(change string) // for the timeline
 
 	mu      sync.Mutex
 	servers []*server
 }
 
 func newBalancer(nodes []*vcluster.Node, asksReadyz bool) *balancer {
-	b := &balancer{asksReadyz: asksReadyz}
+	b := &balancer{asksReadyz: asksReadyz, tell: func(string) {}}
 	for _, n := range nodes {
 		b.servers = append(b.servers, &server{node: n, isReady: true})
 	}
@@ -92,7 +94,11 @@ func (b *balancer) checkOnce(s *server) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s.isReady = isReady
+	wasDown := s.ready.isDown
 	s.ready.note(isReady)
+	if s.ready.isDown != wasDown {
+		b.tell(fmt.Sprintf("%s is in: %t %s", s.node.Name, wasDown, strings.TrimSpace(reasons)))
+	}
 	s.running.note(runs)
 	s.hasTurn = strings.Contains(reasons, "until it has loaded a release") || s.hasTurn && isReady && s.ready.isDown
 }

@@ -65,9 +65,9 @@ func (o operator) approve([]string) error {
 	return nil
 }
 
-// removedBy returns the files of an artifact that are gone after a sound write: all, its other versions, or the policy of an API.
+// removedBy returns the files of an artifact that a person has removed: all, its other versions, or the policy of an API.
 func (o operator) removedBy(w write) []string {
-	if isFaulty(w.wish.text()) {
+	if isFailedSave := w.step.words[0] == "save" && isFaulty(w.wish.text()); isFailedSave {
 		return nil
 	}
 

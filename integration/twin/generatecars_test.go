@@ -144,10 +144,14 @@ func (p *person) release(t tool, cars []car) {
 	case console:
 		p.copyAll(p.node, "cp", cars)
 		p.pause(200*time.Millisecond, 30*time.Second)
-		if p.percent(40) { // the balancer in front of the console has chosen another node
+		isElsewhere := p.percent(40) // the balancer in front of the console has chosen another node
+		if isElsewhere {
 			p.node = p.otherNode()
 		}
 		p.removeEarlier(p.node, cars)
+		if isElsewhere && len(cars) > mostUnasked && cars[0].earlier != "" { // that node may not have the new versions yet
+			p.approve()
+		}
 	case ansible:
 		for _, node := range p.story.gateways() {
 			p.removeEarlier(node, cars)

@@ -177,6 +177,7 @@ func (r *run) watch(p phase) outcome {
 	ctx, stop := context.WithCancel(r.t.Context())
 	var watching sync.WaitGroup
 	b := newBalancer(r.cluster.Nodes(), r.synced)
+	b.tell = func(change string) { r.cluster.Timeline.Add("BALANCER", change) }
 	watching.Go(func() { b.check(ctx) })
 	time.Sleep(warmUpTime)
 
