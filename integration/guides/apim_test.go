@@ -109,7 +109,12 @@ func twoQuickSaves(g *guide) {
 
 	gw1.Must(g.t, save("updateApi", 2))
 	gw2.Await(g.t, "grep 'version 2' "+apimAPIs+"/admin--quick*")
-	if first := gw2.Run(save("updateApi", 3) + "gatesync wait"); strings.Contains(first.Output, "has lost a save") {
+	first := gw2.Run(save("updateApi", 3) + "gatesync wait")
+	isOvertaken := strings.Contains(first.Output, "has lost a save")
+	if isOvertaken != (first.Code != 0) {
+		g.t.Fatalf("wait exits with %d:\n%s", first.Code, first.Output)
+	}
+	if isOvertaken {
 		g.t.Logf("a poll has overtaken the save, so it is repeated as the guide says:\n%s", first.Output)
 		gw2.Await(g.t, apiVersion("quick/1")+" | grep -qF 'version 2.'")
 		time.Sleep(stockPoll + stockWrite) // the committed file is loaded once more
