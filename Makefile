@@ -16,18 +16,18 @@ TOOLS_STAMP := $(TOOLS)/stamp-$(firstword $(shell cat tools/go.mod tools/go.sum 
 RELEASE     := c156743f3c3f176e36300e3ca6b2736ca3ad139e
 EARLIER     := 700aa5aea3e716c3a0ba25cadc9489709673b8f3 9695d99d41cb675965d61a26aed984206a85a8a8 d6a463f43c2c3244ef0a07fc9ba4ee9abbd0afd7 5d4a65de4419274e785702ae228c4418a4b74014 390fb1e5da5abdcb4c981b1c51362b80ced2c296 67e5da0caaa46e1c39a00c064fe0d926fa20147d
 # golangci-lint is installed by its own go.mod, so that its many dependencies stay out of tools/go.mod.
-GOLANGCI_VERSION := v2.15.0
+GOLANGCI_VERSION := v2.12.2
 GOLANGCI    := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
 ACTIONLINT_VERSION := v1.7.12
 ACTIONLINT  := $(TOOLS)/actionlint-$(ACTIONLINT_VERSION)
 # These two take longer to compile than to run, and golangci-lint has a hundred linters that we do not use.
-# So their code is not optimised. The type checker and the other libraries that do the work still are.
-QUICKLY     := -gcflags='github.com/...=-N -l -dwarf=false' -ldflags='-s -w'
+# So their calls are not inlined. The type checker and the other libraries that do the work are optimised.
+QUICKLY     := -gcflags='github.com/...=-l -dwarf=false' -ldflags='-s -w'
 # How many tests with real processes run at once. They mostly wait, so this number keeps two cores busy.
 # tools/runtests describes the other variables of the tests.
 export WAITING ?= 4
 
-.PHONY: build packages image image-nginx demo docs screenshots proto tools clean bench bench-release bench-smoke bench-nfs
+.PHONY: build packages image image-nginx demo docs screenshots proto tools linters-from-conda clean bench bench-release bench-smoke bench-nfs
 .PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-apim test-integrator test-kubernetes cover
 .PHONY: replay twin fuzz soak soak-steps soak-sim soak-virtual soak-stories soak-properties soak-fuzz soak-churn soak-procs soak-tree
 .PHONY: check tidy fmt vet staticcheck golangci lint test-names actionlint apidiff apidiff-all proto-check vuln reproducible
@@ -234,6 +234,12 @@ $(GOLANGCI):
 $(ACTIONLINT):
 	GOBIN=$(TOOLS) go install $(QUICKLY) github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
 	mv $(TOOLS)/actionlint $@
+
+linters-from-conda: ## takes those two programs from conda-forge, which saves minutes of compiling; needs micromamba
+	micromamba create -q -y -p $(TOOLS)/conda -c conda-forge golangci-lint=$(GOLANGCI_VERSION:v%=%) actionlint=$(ACTIONLINT_VERSION:v%=%)
+	cp $(TOOLS)/conda/bin/golangci-lint $(GOLANGCI)
+	cp $(TOOLS)/conda/bin/actionlint $(ACTIONLINT)
+	rm -rf $(TOOLS)/conda
 
 clean:
 	rm -rf bin $(TOOLS)

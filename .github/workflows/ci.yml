@@ -43,8 +43,7 @@ jobs:
           key: ${{ env.SCRIPT }}-${{ env.PART }}-${{ hashFiles('go.sum', 'tools/go.sum', 'tools/goflags', 'Makefile') }}
           restore-keys: ${{ env.SCRIPT }}-
 
-      - uses: mamba-org/setup-micromamba@v2 # .ci/full gets Compose with it
-        if: inputs.part == 'containers'
+      - uses: mamba-org/setup-micromamba@v2 # .ci/run gets two linters with it, and .ci/full gets Compose
         with:
           init-shell: none
 
