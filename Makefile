@@ -236,10 +236,12 @@ $(ACTIONLINT):
 	mv $(TOOLS)/actionlint $@
 
 linters-from-conda: ## takes those two programs from conda-forge, which saves minutes of compiling; needs micromamba
+ifneq ($(wildcard $(GOLANGCI) $(ACTIONLINT)),$(GOLANGCI) $(ACTIONLINT))
 	micromamba create -q -y -p $(TOOLS)/conda -c conda-forge golangci-lint=$(GOLANGCI_VERSION:v%=%) actionlint=$(ACTIONLINT_VERSION:v%=%)
 	cp $(TOOLS)/conda/bin/golangci-lint $(GOLANGCI)
 	cp $(TOOLS)/conda/bin/actionlint $(ACTIONLINT)
 	rm -rf $(TOOLS)/conda
+endif
 
 clean:
 	rm -rf bin $(TOOLS)

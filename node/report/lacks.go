@@ -24,8 +24,10 @@ func treesServedBetter(answers []treeAnswer, g ready.Gateway, s *pb.NodeState) (
 
 		other := lists.Named(s.GetTrees(), name).GetGateway()
 		said := wire.Decode(other.GetArtifacts())
-		said.Placed = max(said.Placed, manifest.Revision(other.GetHealthy())) // older versions tell only that
-		if said.ServesMore(a.tree.Release.Artifacts().Summary, g.At.Add(-lackNoticeDelay)) {
+		if isOlder := said.Placed == 0 && len(said.FirstAwaited) == 0; isOlder {
+			said.Placed = manifest.Revision(other.GetHealthy())
+		}
+		if said.ServesMore(a.tree.Release.Artifacts().Brief(), g.At.Add(-lackNoticeDelay)) {
 			trees = append(trees, name)
 		}
 	}

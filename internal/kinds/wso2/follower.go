@@ -318,6 +318,7 @@ func (f *follower) withSilence(r artifact.Report) artifact.Report {
 		r.Running = nil
 		r.Lacks = nil
 		r.Removed = nil
+		r.Successors = nil
 	}
 
 	r.Halted = f.log.parser.Halted

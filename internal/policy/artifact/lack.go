@@ -67,7 +67,7 @@ func (r Report) WithHeldRemovals(isHeld func(manifest.Path) bool) []Lack {
 }
 
 // ServesMore reports whether the gateway runs an artifact that another one has lacked since before some time, and lacks none
-// that the other one has. One rule judges both, so of any gateways, one gives way to no other.
+// that the other one has. Both summaries are Briefs and one rule judges them, so two gateways never give way to each other.
 func (s Summary) ServesMore(other Summary, before time.Time) bool {
 	isKnown := s.TellsLacks && s.Silent == "" && len(s.Lacks) < MaxLacks
 	if !isKnown || slices.ContainsFunc(s.Lacks, other.serves) {
@@ -86,6 +86,6 @@ func (s Summary) serves(l Lack) bool {
 		return false
 	}
 
-	awaitsRestart := slices.ContainsFunc(s.Items, func(it Item) bool { return it.Path == l.Path && it.State == NeedsRestart })
-	return l.Ran || s.Placed >= l.Revision && !awaitsRestart
+	isUnloaded := func(it Item) bool { return it.Path == l.Path && (it.State == Pending || it.State == NeedsRestart) }
+	return l.Ran || s.Placed >= l.Revision && !slices.ContainsFunc(s.Items, isUnloaded)
 }

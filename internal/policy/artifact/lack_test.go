@@ -21,7 +21,8 @@ func TestWhichGatewayServesMore(t *testing.T) {
 		s.FirstAwaited = []manifest.Path{p}
 		return s
 	}
-	needsRestart, silent := tells(), tells()
+	needsRestart, beside, silent := tells(), tells(), tells()
+	beside.Items = []Item{{Path: "shop", State: Pending}}
 	needsRestart.Items = []Item{{Path: "shop", State: NeedsRestart}}
 	silent.Silent = "no log"
 
@@ -40,6 +41,7 @@ func TestWhichGatewayServesMore(t *testing.T) {
 		"a new file on the canary":    {tells(added), tells(), false},
 		"an update on the canary":     {tells(update), tells(), true},
 		"it has yet to load it":       {tells(shop), awaiting("shop", tells()), false},
+		"it runs a version beside it": {tells(shop), beside, false},
 		"it awaits another file":      {tells(shop), awaiting("other", tells()), true},
 		"it lacks what this awaits":   {awaiting("faulty", tells(shop)), tells(faulty), true},
 		"it lacks what is yet to be":  {tells(shop), tells(added), true},

@@ -53,9 +53,9 @@ func (l *Ledger) review() (offer []manifest.Path) {
 	return offer
 }
 
-// isMissed reports whether a save or the cluster still has a deleted file.
+// isMissed reports whether a save or the cluster still has a deleted file, or another node has its successor.
 func (l *Ledger) isMissed(p manifest.Path) bool {
-	return l.MayBeOfSave(p) || l.in.Committed != nil && l.in.Committed(p).Digest != ""
+	return l.MayBeOfSave(p) || l.successorOf(p) != "" || l.in.Committed != nil && l.in.Committed(p).Digest != ""
 }
 
 // reviewFile reports whether a file has to be offered again.

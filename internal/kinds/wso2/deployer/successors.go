@@ -13,6 +13,7 @@ import (
 // A rollout can keep that half away for minutes, and the gateway lacks the application meanwhile.
 
 // successors returns the CARs that have come after another version of their application, which the ledger still knows.
+// The gateway must run one of the two, because the other nodes would give way to it.
 func (l *Ledger) successors(committed func(manifest.Path) Committed) (all []artifact.Successor) {
 	versions := map[string][]manifest.Path{}
 	for p := range l.allBundles() {
@@ -23,12 +24,13 @@ func (l *Ledger) successors(committed func(manifest.Path) Committed) (all []arti
 	}
 
 	for key, paths := range versions {
-		present := lists.Filter(paths, func(p manifest.Path) bool { return !l.Files[p].Gone() })
-		if len(paths) < 2 || len(present) == 0 {
+		onDisk := lists.Filter(paths, func(p manifest.Path) bool { return !l.Files[p].Gone() })
+		isServed := slices.ContainsFunc(paths, func(p manifest.Path) bool { return l.Files[p].Memory == present })
+		if len(paths) < 2 || len(onDisk) == 0 || !isServed {
 			continue
 		}
 
-		newest := slices.MaxFunc(present, func(a, b manifest.Path) int {
+		newest := slices.MaxFunc(onDisk, func(a, b manifest.Path) int {
 			return cmp.Or(l.Files[a].Since.Compare(l.Files[b].Since), cmp.Compare(a, b))
 		})
 		s := artifact.Successor{Path: newest, Application: key}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/policy/artifact"
+	"github.com/gatesync/gatesync/internal/testbed/apim"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -31,6 +32,8 @@ func TestAGatewayLacksARemovedCARWhoseSuccessorIsOnAnotherNode(t *testing.T) {
 
 	s.ledger.Successors = announced(t, "shop_2.car")
 	s.step()
+	s.wantLacks("shop_2.car")
+	s.pass(10 * time.Minute)
 	s.wantLacks("shop_2.car")
 
 	s.place("v2", "shop_2.car")
@@ -64,5 +67,17 @@ func TestARetiredCARIsNoLack(t *testing.T) {
 			s.pass(30 * time.Second)
 			s.wantLacks()
 		})
+	}
+}
+
+func TestAGatewayWithoutTheApplicationAnnouncesNoSuccessor(t *testing.T) {
+	s := runningWith(t, micro(), "shop_1.car")
+	s.place("", "shop_1.car")
+	s.pass(30 * time.Second)
+	s.place(apim.Missing, "shop_2.car")
+	s.pass(30 * time.Second)
+
+	if got := s.ledger.Report(s.committedAt).Successors; len(got) > 0 {
+		t.Errorf("it announces %+v", got)
 	}
 }
