@@ -85,6 +85,14 @@ func (m Member) isBalanced() bool {
 	return m.Alive && m.Polls && !m.Stopped && (m.Standing.IsReady() || m.Standing.IsOut())
 }
 
+// isRestarting reports whether the gateway may stand in within seconds, because only its daemon is being restarted.
+func (m Member) isRestarting() bool {
+	return m.takesTurns() && (!m.Alive || m.Standing == turn.Arriving)
+}
+
+// mayTakeRequests reports whether a release that begins now can count on the gateway.
+func (m Member) mayTakeRequests() bool { return m.isBalanced() || m.Alive && m.isRestarting() }
+
 // Why a release takes no gateway out of the balancer. Each follows the word "because".
 const (
 	NobodyAsks   = "no load balancer asks /readyz"
@@ -96,7 +104,7 @@ const (
 
 // Obstacle says why a release that begins now can take no gateway out of the balancer, or returns "".
 func Obstacle(members []Member) string {
-	balanced := lists.Filter(members, Member.isBalanced)
+	balanced := lists.Filter(members, Member.mayTakeRequests)
 	hasOwnDirectory := func(m Member) bool { return m.ID != balanced[0].ID && !slices.Contains(balanced[0].Mates, m.ID) }
 
 	switch {
@@ -112,7 +120,7 @@ func Obstacle(members []Member) string {
 
 // LacksSecond reports whether a balancer asks, but uses fewer than two gateways.
 func LacksSecond(members []Member) bool {
-	return isAnyAsked(members) && len(lists.Filter(members, Member.isBalanced)) < 2
+	return isAnyAsked(members) && lists.Count(members, Member.mayTakeRequests) < 2
 }
 
 func isAnyAsked(members []Member) bool {

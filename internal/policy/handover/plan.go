@@ -100,6 +100,8 @@ func (s Situation) Next(wanted []string) Plan {
 	switch {
 	case slices.ContainsFunc(rest, s.staysOut), slices.ContainsFunc(group, func(m Member) bool { return !m.Alive }):
 		return waiting
+	case !canStandIn(rest, group) && slices.ContainsFunc(rest, Member.isRestarting):
+		return waiting
 	case !canStandIn(rest, group):
 		return Plan{Out: loading, Admitted: admitted}
 	case s.hasLeft(group):

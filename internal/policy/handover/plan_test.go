@@ -72,6 +72,9 @@ func TestNextPlan(t *testing.T) {
 		"a dead restart had the turn": {2, edits{lockedBy(&pb.Lock{Holder: "expired"})}, "a", "a/"},
 
 		"nobody asks it":                 {2, edits{second(func(m *Member) { m.Standing = turn.NotAsked })}, "b", "/b"},
+		"the other daemon is away":       {2, edits{second(func(m *Member) { m.Alive = false })}, "a", "/"},
+		"the other daemon has started":   {2, edits{second(func(m *Member) { m.Standing = turn.Arriving })}, "a", "/"},
+		"the other daemon stays away":    {2, edits{second(func(m *Member) { m.Alive, m.Lost = false, true })}, "a", "/a"},
 		"the other one is unready":       {2, edits{second(func(m *Member) { m.Standing = turn.Absent })}, "a", "/a"},
 		"the other one is stopped":       {2, edits{left, second(func(m *Member) { m.Stopped = true })}, "a", "/a"},
 		"the other one lacks a service":  {2, edits{second(func(m *Member) { m.HasOutage = true })}, "a", "/a"},

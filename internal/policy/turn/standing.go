@@ -17,6 +17,7 @@ const (
 	Leaving   Standing = "leaving"   // its /readyz answers 503 for a release, and a balancer may still use it
 	Left      Standing = "left"      // all balancers have dropped it for a release
 	Returning Standing = "returning" // its /readyz answers 200, and a balancer may not use it yet
+	Arriving  Standing = "arriving"  // its /readyz answers 503, and its daemon has just started
 	Absent    Standing = "absent"    // its /readyz answers 503 for another reason
 )
 
@@ -28,6 +29,9 @@ func (s Standing) IsReady() bool { return s == Serving || s == Returning }
 
 // leastLeaveTime is what HAProxy needs by default. It covers many back ends, whose checks together look like a faster balancer.
 const leastLeaveTime = checksToLeave*stockRhythm + flightTime
+
+// arrivalTime is how long a daemon may need from its start until it is ready, if nothing is wrong.
+const arrivalTime = 10 * time.Second
 
 // Position is what a node knows about its own /readyz.
 type Position struct {
@@ -52,6 +56,8 @@ func (b *Balancers) Standing(p Position, now time.Time) Standing {
 		return Leaving
 	case p.Out:
 		return Left
+	case !p.Ready && age < arrivalTime:
+		return Arriving
 	case !p.Ready:
 		return Absent
 	case mayMissOne || slices.ContainsFunc(askers, func(a asker) bool { return b.mayNotUse(a, now) }):
