@@ -113,6 +113,8 @@ type Heard struct {
 
 	subscribed time.Time // when it last asked for all states
 	called     time.Time // when its last hello was answered
+
+	beforePause reading // of its clock, in the last state before Since
 }
 
 // Run says hello until ctx ends, and then waits for the open calls.
@@ -272,6 +274,7 @@ func (p *Heartbeats) Hear(from cluster.NodeID, s *pb.NodeState, members []*pb.Me
 	silent := !p.isRecent(from, h.At)
 	if silent {
 		h.Since = now
+		h.beforePause = reading{at: h.At, clock: h.State.GetClockNs()}
 	}
 	before := h.State
 	h.At, h.State = now, s

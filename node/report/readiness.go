@@ -52,7 +52,7 @@ func (r *Report) recordLeaderRevision() {
 	h, _ := r.Peers.Last(leader)
 	// Older versions relay the states of other nodes without their leader.
 	if h.State != nil && (r.Role.Observes() || h.State.GetLeader() == string(leader)) {
-		r.History.Told(manifest.Revision(h.State.GetRevision()), h.At)
+		r.History.Told(manifest.Revision(h.State.GetRevision()), h.Sent())
 	}
 }
 
