@@ -13,7 +13,7 @@ import (
 // A rollout can keep that half away for minutes, and the gateway lacks the application meanwhile.
 
 // successors returns the CARs that have come after another version of their application, which the ledger still knows.
-// The gateway must run one of the two, because the other nodes would give way to it.
+// Other nodes give way to this gateway unless it reports a lack, which takes a revision. So without one, it must run either version.
 func (l *Ledger) successors(committed func(manifest.Path) Committed) (all []artifact.Successor) {
 	versions := map[string][]manifest.Path{}
 	for p := range l.allBundles() {
@@ -25,8 +25,7 @@ func (l *Ledger) successors(committed func(manifest.Path) Committed) (all []arti
 
 	for key, paths := range versions {
 		onDisk := lists.Filter(paths, func(p manifest.Path) bool { return !l.Files[p].Gone() })
-		isServed := slices.ContainsFunc(paths, func(p manifest.Path) bool { return l.Files[p].Memory == present })
-		if len(paths) < 2 || len(onDisk) == 0 || !isServed {
+		if len(paths) < 2 || len(onDisk) == 0 {
 			continue
 		}
 
@@ -37,7 +36,11 @@ func (l *Ledger) successors(committed func(manifest.Path) Committed) (all []arti
 		if c := committed(newest); c.Digest == l.Files[newest].Digest {
 			s.Revision = c.Revision
 		}
-		all = append(all, s)
+
+		isServed := slices.ContainsFunc(paths, func(p manifest.Path) bool { return l.Files[p].Memory == present })
+		if isServed || s.Revision > 0 {
+			all = append(all, s)
+		}
 	}
 
 	slices.SortFunc(all, func(a, b artifact.Successor) int { return cmp.Compare(a.Path, b.Path) })

@@ -70,14 +70,19 @@ func TestARetiredCARIsNoLack(t *testing.T) {
 	}
 }
 
-func TestAGatewayWithoutTheApplicationAnnouncesNoSuccessor(t *testing.T) {
+func TestAGatewayWithoutTheApplicationAnnouncesOnlyACommittedSuccessor(t *testing.T) {
 	s := runningWith(t, micro(), "shop_1.car")
 	s.place("", "shop_1.car")
 	s.pass(30 * time.Second)
 	s.place(apim.Missing, "shop_2.car")
 	s.pass(30 * time.Second)
 
+	if r := s.ledger.Report(s.committedAt); len(r.Successors) != 1 || len(r.Lacks) != 1 {
+		t.Errorf("it announces %+v, and lacks %+v", r.Successors, r.Lacks)
+	}
+
+	delete(s.committed, pathOf("shop_2.car"))
 	if got := s.ledger.Report(s.committedAt).Successors; len(got) > 0 {
-		t.Errorf("it announces %+v", got)
+		t.Errorf("without a revision, it announces %+v", got)
 	}
 }
