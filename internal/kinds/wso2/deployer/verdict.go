@@ -76,6 +76,9 @@ func (l *Ledger) Keeps(p manifest.Path, now time.Time) bool {
 	return !sawPoll && !silentPoll
 }
 
+// pollLineTime is how long a poll's work looks like a save. Both begin with the same line, and the deployer's own follows at once.
+const pollLineTime = readTime / 2
+
 // addSaves adds the files of the saves to a report, and the APIs that they have broken on this gateway.
 func (l *Ledger) addSaves(r *artifact.Report) {
 	opened := 0
@@ -88,7 +91,8 @@ func (l *Ledger) addSaves(r *artifact.Report) {
 		if !a.IsServedAgain() {
 			r.Saved = append(r.Saved, files...)
 		}
-		if a.Phase != publisher.Whole && !a.IsServedAgain() {
+		mayBePoll := a.Phase == publisher.Open && a.Failure == nil && l.in.Now.Sub(a.Noticed).Abs() < pollLineTime
+		if a.Phase != publisher.Whole && !a.IsServedAgain() && !mayBePoll {
 			r.Claimed = append(r.Claimed, files...)
 		}
 		if l.isBelieved(a) && l.isBroken(id, a) {
