@@ -38,9 +38,9 @@ type saves struct {
 	surroundings
 	began time.Time // of the follower
 
-	hasLeft map[string]bool     // the failed saves for which another gateway has stood in
-	parts   map[string][]string // the result of partNames, by the digest of the file
-	claims  map[claim]time.Time // when each was last seen
+	hasLeft map[string]bool        // the failed saves for which another gateway has stood in
+	parts   map[string][]string    // the result of partNames, by the digest of the file
+	apis    map[savedAPI]time.Time // when each was last seen
 }
 
 // surroundings is what the node knows about other gateways and the balancer at a look.
@@ -49,8 +49,8 @@ type surroundings struct {
 	isBalanced bool
 }
 
-// claim is a file of a save on a node. This node has no name.
-type claim struct {
+// savedAPI is an API of which a node's gateway has got a save. This node has no name.
+type savedAPI struct {
 	node string
 	file manifest.Path
 }
@@ -218,23 +218,23 @@ func outcomeOf(s deployer.FailedSave) string {
 
 // withSavers adds to a report which other gateways have got saves at about the same time as this one.
 func (f *follower) withSavers(r artifact.Report) artifact.Report {
-	f.noteClaims("", r.Summary)
+	f.noteSavedAPIs("", r.Summary)
 	for _, peer := range f.saves.peers {
-		f.noteClaims(peer.Name, peer.Said)
+		f.noteSavedAPIs(peer.Name, peer.Said)
 	}
-	claims := f.saves.claims
-	maps.DeleteFunc(claims, func(_ claim, seen time.Time) bool { return f.facts.Now.Sub(seen).Abs() > correctionTime })
+	saved := f.saves.apis
+	maps.DeleteFunc(saved, func(_ savedAPI, seen time.Time) bool { return f.facts.Now.Sub(seen).Abs() > correctionTime })
 
 	var others []string
 	hasSaved := false
-	for c := range claims {
-		if c.node == "" {
+	for api := range saved {
+		if api.node == "" {
 			hasSaved = true
 			continue
 		}
-		others = lists.AppendNew(others, c.node)
-		if _, isSplit := claims[claim{file: c.file}]; isSplit {
-			r.SplitSave = min(cmp.Or(r.SplitSave, string(c.file)), string(c.file))
+		others = lists.AppendNew(others, api.node)
+		if _, isSplit := saved[savedAPI{file: api.file}]; isSplit {
+			r.SplitSave = min(cmp.Or(r.SplitSave, string(api.file)), string(api.file))
 		}
 	}
 	if hasSaved {
@@ -243,11 +243,12 @@ func (f *follower) withSavers(r artifact.Report) artifact.Report {
 	return r
 }
 
-func (f *follower) noteClaims(node string, said artifact.Summary) {
-	for _, file := range said.Claimed {
-		if said.Silent == "" && f.layout.KindOf(file) == "api" { // a silent log does not tell a save from a poll
-			f.saves.claims = remember(f.saves.claims, claim{node, file}, f.facts.Now)
-		}
+func (f *follower) noteSavedAPIs(node string, said artifact.Summary) {
+	if said.Silent != "" { // a silent log does not tell a save from a poll
+		return
+	}
+	for _, file := range said.SavedAPIs {
+		f.saves.apis = remember(f.saves.apis, savedAPI{node, file}, f.facts.Now)
 	}
 }
 

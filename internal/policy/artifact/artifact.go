@@ -151,6 +151,8 @@ type Summary struct {
 	Rereads []Reread `json:"-"`
 	// Claimed has the files of the saves that are not whole yet or have just failed, for the same nodes.
 	Claimed []manifest.Path `json:"-"`
+	// SavedAPIs has the APIs of which the gateway has just got a save, whole or not. It is sorted.
+	SavedAPIs []manifest.Path `json:"-"`
 	// Lacks has the artifacts of which the gateway serves no version, sorted by path.
 	Lacks []Lack `json:"-"`
 	// FirstAwaited has the files that the gateway has yet to load, and in whose place it runs nothing. It is sorted.
@@ -188,7 +190,7 @@ func (s *Summary) Add(it Item) {
 const (
 	maxOfRevision = 3
 	maxOfState    = 9
-	// MaxWrittenBack bounds Summary.WrittenBack and Summary.Claimed.
+	// MaxWrittenBack bounds Summary.WrittenBack, Summary.Claimed and Summary.SavedAPIs.
 	MaxWrittenBack = 256
 	// MaxItems is the most that it has.
 	MaxItems = 10 * maxOfState
@@ -212,6 +214,7 @@ func (s Summary) Brief() Summary {
 		s.FirstAwaited, s.Placed = s.FirstAwaited[:MaxLacks], 0
 	}
 	s.Claimed = s.Claimed[:min(len(s.Claimed), MaxWrittenBack)]
+	s.SavedAPIs = s.SavedAPIs[:min(len(s.SavedAPIs), MaxWrittenBack)]
 	s.Rereads = s.Rereads[:min(len(s.Rereads), MaxRereads)]
 	all := s.Items
 	s.Items = nil

@@ -1627,6 +1627,7 @@ type Artifacts struct {
 	Abstains      bool                   `protobuf:"varint,5,opt,name=abstains,proto3" json:"abstains,omitempty"` // it answers for no change now: it was stopped in good order, or loads files only at a start
 	Outages       []*Outage              `protobuf:"bytes,21,rep,name=outages,proto3" json:"outages,omitempty"`   // missing from older versions
 	Successors    []*Successor           `protobuf:"bytes,22,rep,name=successors,proto3" json:"successors,omitempty"`
+	SavedApis     [][]byte               `protobuf:"bytes,23,rep,name=saved_apis,json=savedApis,proto3" json:"saved_apis,omitempty"` // the paths of the APIs of which it has just got a save
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1720,6 +1721,13 @@ func (x *Artifacts) GetOutages() []*Outage {
 func (x *Artifacts) GetSuccessors() []*Successor {
 	if x != nil {
 		return x.Successors
+	}
+	return nil
+}
+
+func (x *Artifacts) GetSavedApis() [][]byte {
+	if x != nil {
+		return x.SavedApis
 	}
 	return nil
 }
@@ -4822,7 +4830,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\finconclusive\x18# \x01(\bR\finconclusive\x12\x1d\n" +
 	"\n" +
 	"busy_files\x18$ \x03(\fR\tbusyFiles\x124\n" +
-	"\tartifacts\x18\x14 \x01(\v2\x16.gatesync.v1.ArtifactsR\tartifacts\"\xf3\x02\n" +
+	"\tartifacts\x18\x14 \x01(\v2\x16.gatesync.v1.ArtifactsR\tartifacts\"\x92\x03\n" +
 	"\tArtifacts\x12\x16\n" +
 	"\x06silent\x18\x01 \x01(\tR\x06silent\x12+\n" +
 	"\x05items\x18\x02 \x03(\v2\x15.gatesync.v1.ArtifactR\x05items\x12!\n" +
@@ -4834,7 +4842,9 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\aoutages\x18\x15 \x03(\v2\x13.gatesync.v1.OutageR\aoutages\x126\n" +
 	"\n" +
 	"successors\x18\x16 \x03(\v2\x16.gatesync.v1.SuccessorR\n" +
-	"successors\"A\n" +
+	"successors\x12\x1d\n" +
+	"\n" +
+	"saved_apis\x18\x17 \x03(\fR\tsavedApis\"A\n" +
 	"\tSuccessor\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12 \n" +
 	"\vapplication\x18\x02 \x01(\tR\vapplication\"N\n" +

@@ -76,9 +76,6 @@ func (l *Ledger) Keeps(p manifest.Path, now time.Time) bool {
 	return !sawPoll && !silentPoll
 }
 
-// pollLineTime is how long a poll's work looks like a save. Both begin with the same line, and the deployer's own follows at once.
-const pollLineTime = readTime / 2
-
 // addSaves adds the files of the saves to a report, and the APIs that they have broken on this gateway.
 func (l *Ledger) addSaves(r *artifact.Report) {
 	opened := 0
@@ -91,16 +88,27 @@ func (l *Ledger) addSaves(r *artifact.Report) {
 		if !a.IsServedAgain() {
 			r.Saved = append(r.Saved, files...)
 		}
-		mayBePoll := a.Phase == publisher.Open && a.Failure == nil && l.in.Now.Sub(a.Noticed).Abs() < pollLineTime
-		if a.Phase != publisher.Whole && !a.IsServedAgain() && !mayBePoll {
+		if a.Phase != publisher.Whole && !a.IsServedAgain() {
 			r.Claimed = append(r.Claimed, files...)
+		}
+		if l.hasJustSaved(a) {
+			r.SavedAPIs = append(r.SavedAPIs, l.pathOf(a.Main))
 		}
 		if l.isBelieved(a) && l.isBroken(id, a) {
 			r.Lacks = append(r.Lacks, artifact.Lack{Path: string(l.pathOf(a.Main)), Ran: true})
 		}
 	}
 	slices.Sort(r.Claimed)
+	slices.Sort(r.SavedAPIs)
 	r.Pending = max(r.Pending, opened)
+}
+
+// hasJustSaved reports whether the gateway has got a save of an API, for long enough that each other node hears of it.
+// The disk must show it, because a poll begins each artifact with the line of a save.
+func (l *Ledger) hasJustSaved(a *publisher.API) bool {
+	_, kind, _ := publisher.SplitKey(a.Main)
+	isRecent := l.in.Now.Sub(a.LastCall()).Abs() < stallTime && !a.IsServedAgain()
+	return kind == "api" && isRecent && (a.HasChangedFiles || a.HasWritten())
 }
 
 // isBroken reports whether the gateway does not serve a whole edition of an API that the cluster has.

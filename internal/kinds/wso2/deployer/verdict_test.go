@@ -285,20 +285,16 @@ func TestDeletionOfAFileThatNoPollHasListed(t *testing.T) {
 	}
 }
 
-// Two gateways that claim one file make `status` say that saves arrive on both.
-func TestALookBetweenTwoLinesOfAPollClaimsNoFile(t *testing.T) {
+// A look that falls between the two lines of a poll must not make `status` say that saves arrive on several gateways.
+func TestALineAloneNamesNoSavedAPI(t *testing.T) {
 	p := newPortal(t, "3.0.0", "Orders")
 	const added = "TID: [-1234] [] [%s]  INFO {org.wso2.carbon.mediation.dependency.mgt.DependencyTracker} - " +
 		"API : admin--Orders:v1 was added to the Synapse configuration successfully \n"
 	p.Log(fmt.Sprintf(added, p.now.Format(stampLayout)))
 	p.now = p.now.Add(tick)
 	p.step()
-	if r := p.ledger.Report(p.inCluster); len(r.Claimed) > 0 || r.Saving.IsZero() {
-		t.Errorf("at first it claims %q, and has a save since %v", r.Claimed, r.Saving)
-	}
 
-	p.work(time.Second)
-	if r := p.ledger.Report(p.inCluster); len(r.Claimed) == 0 {
-		t.Error("a second later, it claims no file of that save")
+	if r := p.ledger.Report(p.inCluster); len(r.SavedAPIs) > 0 || r.Saving.IsZero() {
+		t.Errorf("it names %q, and has a save since %v", r.SavedAPIs, r.Saving)
 	}
 }
