@@ -43,6 +43,7 @@ func (s *Store) close() error {
 	_ = s.transport.Close()
 	stopped := await.Within(stopTimeout, func() {
 		_ = stopping.Error() // always nil
+		close(s.raftEnded)
 		s.stream.wait()
 		s.running.Wait()
 		s.inside.Close()
@@ -107,9 +108,9 @@ func (s *Store) transferTo(id cluster.NodeID) error {
 	for i := 0; ; i++ {
 		var err error
 		if id == "" {
-			err = s.raft.LeadershipTransfer().Error()
+			err = s.resultOf(s.raft.LeadershipTransfer())
 		} else {
-			err = s.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error()
+			err = s.resultOf(s.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)))
 		}
 		if err != nil {
 			release() // this node may lead in a later term by now

@@ -200,7 +200,7 @@ func (s *Store) enter(ctx context.Context, entry []byte) (<-chan answer, error) 
 
 func (s *Store) apply(entry []byte) answer {
 	future := s.raft.Apply(entry, 0)
-	if err := future.Error(); err != nil {
+	if err := s.resultOf(future); err != nil {
 		return answer{err: s.fromRaft(err)}
 	}
 	out, ok := future.Response().(*pb.Outcome)

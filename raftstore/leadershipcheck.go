@@ -41,7 +41,7 @@ func (l *leadershipCheck) confirm(at time.Time) {
 
 // verifyLeader asks a majority whether this node still leads. It fails if the store is closing.
 func (s *Store) verifyLeader() error {
-	return s.wait(s.life, func() error { return s.raft.VerifyLeader().Error() })
+	return s.wait(s.life, func() error { return s.resultOf(s.raft.VerifyLeader()) })
 }
 
 // raftProbeInterval is how often probeRaft probes Raft.

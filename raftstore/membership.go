@@ -124,7 +124,7 @@ func (s *Store) reconfigure(ctx context.Context, begin func() raft.Future) error
 	if s.raft.State() != raft.Leader {
 		return s.notLeader()
 	}
-	return s.wait(ctx, func() error { return s.fromRaft(begin().Error()) })
+	return s.wait(ctx, func() error { return s.fromRaft(s.resultOf(begin())) })
 }
 
 // wait runs f, which waits for Raft, until ctx ends. f itself ends with Raft.

@@ -74,6 +74,7 @@ type Store struct {
 
 	life      context.Context // ends when Close has handed the leadership over
 	endLife   context.CancelFunc
+	raftEnded chan struct{} // closed when all of Raft's goroutines have ended
 	closeOnce sync.Once
 	closeErr  error
 	running   sync.WaitGroup // the loops
@@ -197,7 +198,7 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 	s := &Store{
 		cfg: cfg, logger: cfg.Log, machine: machine.NewMachine(), disk: disk, stream: newStream(cfg.Stream, cfg.ID, cfg.Tuning.RPC),
 		slots: make(chan struct{}, maxInside), damaged: make(chan struct{}),
-		outdated: make(chan uint32, 1), failed: make(chan error, 1),
+		outdated: make(chan uint32, 1), failed: make(chan error, 1), raftEnded: make(chan struct{}),
 	}
 	s.life, s.endLife = context.WithCancel(context.Background())
 	s.machineReads = s.machine

@@ -102,6 +102,18 @@ func TestATermOnAFailedDisk(t *testing.T) {
 func TestPromise_Order_NoTermIsKnownThatIsNotSaved(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
+	tried := c.failingToSaveATerm()
+	c.close(tried)
+	known := tried.raft.CurrentTerm()
+	saved, _, err := Extent(tried.cfg.Dir)
+	if err != nil || known > saved {
+		t.Errorf("Raft went on in term %d, and %d is saved (%v)", known, saved, err)
+	}
+}
+
+// failingToSaveATerm founds a cluster, and returns a node whose Raft waits because it cannot save a new term.
+func (c *testCluster) failingToSaveATerm() *Store {
+	c.t.Helper()
 	faulty := make(map[cluster.NodeID]*switchedStable)
 	c.saves = func(id cluster.NodeID) func(raft.StableStore) raft.StableStore {
 		return func(s raft.StableStore) raft.StableStore {
@@ -132,14 +144,9 @@ func TestPromise_Order_NoTermIsKnownThatIsNotSaved(t *testing.T) {
 		return false
 	})
 	if !errors.Is(err, unix.EIO) {
-		t.Fatalf("the term was saved: %v", err)
+		c.t.Fatalf("the term was saved: %v", err)
 	}
-	c.close(tried)
-	known := tried.raft.CurrentTerm()
-	saved, _, err := Extent(tried.cfg.Dir)
-	if err != nil || known > saved {
-		t.Errorf("Raft went on in term %d, and %d is saved (%v)", known, saved, err)
-	}
+	return tried
 }
 
 // switchedStable can be broken while it is in use.
