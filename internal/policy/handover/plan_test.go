@@ -74,6 +74,7 @@ func TestNextPlan(t *testing.T) {
 		"nobody asks it":                 {2, edits{second(func(m *Member) { m.Standing = turn.NotAsked })}, "b", "/b"},
 		"the other daemon is away":       {2, edits{second(func(m *Member) { m.Alive = false })}, "a", "/"},
 		"the other daemon has started":   {2, edits{second(func(m *Member) { m.Standing = turn.Arriving })}, "a", "/"},
+		"it returns for a restart":       {2, edits{left, second(func(m *Member) { m.Alive = false })}, "a", "/"},
 		"the other daemon stays away":    {2, edits{second(func(m *Member) { m.Alive, m.Lost = false, true })}, "a", "/a"},
 		"the other one is unready":       {2, edits{second(func(m *Member) { m.Standing = turn.Absent })}, "a", "/a"},
 		"the other one is stopped":       {2, edits{left, second(func(m *Member) { m.Stopped = true })}, "a", "/a"},
