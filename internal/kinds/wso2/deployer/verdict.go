@@ -104,11 +104,12 @@ func (l *Ledger) addSaves(r *artifact.Report) {
 }
 
 // hasJustSaved reports whether the gateway has got a save of an API, for long enough that each other node hears of it.
-// The disk must show it, because a poll begins each artifact with the line of a save.
+// A poll begins each artifact with the line of a save, and the deployer's own line follows at once.
 func (l *Ledger) hasJustSaved(a *publisher.API) bool {
 	_, kind, _ := publisher.SplitKey(a.Main)
 	isRecent := l.in.Now.Sub(a.LastCall()).Abs() < stallTime && !a.IsServedAgain()
-	return kind == "api" && isRecent && (a.HasChangedFiles || a.HasWritten())
+	mayBePoll := a.Phase == publisher.Open && l.in.Now.Sub(a.Noticed).Abs() < readTime
+	return kind == "api" && isRecent && !mayBePoll
 }
 
 // isBroken reports whether the gateway does not serve a whole edition of an API that the cluster has.

@@ -285,8 +285,8 @@ func TestDeletionOfAFileThatNoPollHasListed(t *testing.T) {
 	}
 }
 
-// A look that falls between the two lines of a poll must not make `status` say that saves arrive on several gateways.
-func TestALineAloneNamesNoSavedAPI(t *testing.T) {
+// Otherwise `status` would say that saves arrive on several gateways.
+func TestALookBetweenTwoLinesOfAPollNamesNoSavedAPI(t *testing.T) {
 	p := newPortal(t, "3.0.0", "Orders")
 	const added = "TID: [-1234] [] [%s]  INFO {org.wso2.carbon.mediation.dependency.mgt.DependencyTracker} - " +
 		"API : admin--Orders:v1 was added to the Synapse configuration successfully \n"
@@ -295,6 +295,11 @@ func TestALineAloneNamesNoSavedAPI(t *testing.T) {
 	p.step()
 
 	if r := p.ledger.Report(p.inCluster); len(r.SavedAPIs) > 0 || r.Saving.IsZero() {
-		t.Errorf("it names %q, and has a save since %v", r.SavedAPIs, r.Saving)
+		t.Errorf("at first it names %q, and has a save since %v", r.SavedAPIs, r.Saving)
+	}
+
+	p.work(2 * time.Second)
+	if r := p.ledger.Report(p.inCluster); len(r.SavedAPIs) != 1 {
+		t.Errorf("when no line of the deployer has followed, it names %q", r.SavedAPIs)
 	}
 }

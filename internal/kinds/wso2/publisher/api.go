@@ -86,16 +86,6 @@ func (a *API) LastCall() (last time.Time) {
 	return last
 }
 
-// HasWritten reports whether the gateway has written the file of a part.
-func (a *API) HasWritten() bool {
-	for _, pt := range a.Parts {
-		if pt.Written != "" {
-			return true
-		}
-	}
-	return false
-}
-
 // Entry returns the Key of the API's definition, or "".
 func (a *API) Entry() (entry string) {
 	for key := range a.Parts {
