@@ -86,6 +86,13 @@ func (s Summary) serves(l Lack) bool {
 		return false
 	}
 
-	isUnloaded := func(it Item) bool { return it.Path == l.Path && (it.State == Pending || it.State == NeedsRestart) }
-	return l.Ran || s.Placed >= l.Revision && !slices.ContainsFunc(s.Items, isUnloaded)
+	return l.Ran || s.Placed >= l.Revision && !s.mayHave(l, Pending) && !s.mayHave(l, NeedsRestart)
+}
+
+// mayHave reports whether a Brief has the file of a lack in some state, or has no room left to tell.
+func (s Summary) mayHave(l Lack, state State) bool {
+	inState := lists.Filter(s.Items, func(it Item) bool { return it.State == state })
+	isListed := slices.ContainsFunc(inState, func(it Item) bool { return it.Path == l.Path })
+	ofRevision := lists.Count(inState, func(it Item) bool { return it.Revision == l.Revision })
+	return isListed || ofRevision >= maxOfRevision || len(inState) >= maxOfState
 }

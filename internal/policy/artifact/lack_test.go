@@ -25,6 +25,13 @@ func TestWhichGatewayServesMore(t *testing.T) {
 	beside.Items = []Item{{Path: "shop", State: Pending}}
 	needsRestart.Items = []Item{{Path: "shop", State: NeedsRestart}}
 	silent.Silent = "no log"
+	busy := func(revision manifest.Revision) Summary {
+		s := tells()
+		for _, path := range []string{"a", "b", "c"} {
+			s.Add(Item{Path: path, State: Pending, Revision: revision})
+		}
+		return s
+	}
 
 	for name, c := range map[string]struct {
 		own, other Summary
@@ -42,6 +49,8 @@ func TestWhichGatewayServesMore(t *testing.T) {
 		"an update on the canary":     {tells(update), tells(), true},
 		"it has yet to load it":       {tells(shop), awaiting("shop", tells()), false},
 		"it runs a version beside it": {tells(shop), beside, false},
+		"its list may leave it out":   {tells(shop), busy(5), false},
+		"it awaits another revision":  {tells(shop), busy(4), true},
 		"it awaits another file":      {tells(shop), awaiting("other", tells()), true},
 		"it lacks what this awaits":   {awaiting("faulty", tells(shop)), tells(faulty), true},
 		"it lacks what is yet to be":  {tells(shop), tells(added), true},
