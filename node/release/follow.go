@@ -100,16 +100,15 @@ func (g *Gate) look(ctx context.Context) (busy bool, pause time.Duration) {
 	return busy, max(shortestLookPause, pause)
 }
 
-// completed adds to the report of the newest look what the node knows about the disk and the log.
+// completed adds to the report of the newest look what the node knows about the disk.
 func (g *Gate) completed(r artifact.Report, now time.Time) artifact.Report {
 	g.mu.Lock()
-	notes, rollout := g.facts.Disk.Notes, g.facts.Log.Rollout
+	notes := g.facts.Disk.Notes
 	earlier, placed := g.following.report.Lacks, g.following.disk.Revision
 	g.mu.Unlock()
 
 	r.Lacks = artifact.DateLacks(r.WithHeldRemovals(notes.RefusesRemoval), earlier, now)
 	r.Placed = placed
-	r.Successors = artifact.Unreleased(r.Successors, rollout)
 	return r
 }
 
@@ -137,6 +136,7 @@ func (g *Gate) beginLook() (facts artifact.Facts) {
 	was, is := f.disk, g.facts.Disk
 	facts.Now = time.Now()
 	facts.View, _ = g.given()
+	facts.Rollout = g.facts.Log.Rollout
 	facts.Changed = f.isBehind(is) || facts.View.Revision != f.revision
 	f.begun, f.disk, f.revision = facts.Now, is, facts.View.Revision
 	if facts.Changed {

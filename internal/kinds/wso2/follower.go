@@ -176,6 +176,7 @@ func (f *follower) Look(facts artifact.Facts) artifact.Report {
 	}
 
 	report := f.withSavers(f.look(facts))
+	report.Successors = artifact.Unreleased(report.Successors, facts.Rollout)
 	f.echoes.expire(facts.Now)
 	f.forgetSightings(facts.Now)
 	if isShared {
@@ -200,13 +201,16 @@ func (f *follower) readSettings() {
 	f.ledger.Delay = delayFor(f.tree.Delay, f.settings.timers)
 }
 
-// noteSuccessors gives the ledger the new versions of applications that other nodes have.
+// noteSuccessors gives the ledger the new versions of applications that some node has, and others may lack.
 func (f *follower) noteSuccessors(peers []artifact.Peer) {
-	var successors map[string]manifest.Path
+	announced := artifact.Unreleased(f.states.Successors, f.facts.Rollout)
 	for _, peer := range peers {
-		for _, s := range peer.Said.Successors {
-			successors = remember(successors, s.Application, max(successors[s.Application], s.Path))
-		}
+		announced = append(announced, peer.Said.Successors...)
+	}
+
+	var successors map[string]manifest.Path
+	for _, s := range announced {
+		successors = remember(successors, s.Application, max(successors[s.Application], s.Path))
 	}
 
 	if !maps.Equal(successors, f.ledger.Successors) {

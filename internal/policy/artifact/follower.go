@@ -28,7 +28,8 @@ type Facts struct {
 	// Commits may have reached the disk since then. View is what the disk follows.
 	Commits []manifest.Commit
 	View    manifest.View
-	Stopped bool // the gateway is known not to run
+	Rollout *manifest.Rollout // the running one, or nil
+	Stopped bool              // the gateway is known not to run
 }
 
 // Report is the result of a look. Open, Awaited and Saving are Facts.Now of some look, or zero if there is nothing to wait for.

@@ -77,7 +77,7 @@ type Ledger struct {
 	APIsFromDatabase bool `json:"-"`
 	// RemovesAPIFirst is set if the Publisher's update begins as its deletion does, as from version 3.1 on.
 	RemovesAPIFirst bool `json:"-"`
-	// Successors has the new versions that other nodes have announced, by their applicationKey.
+	// Successors has the new versions that this node or another one announces, by their applicationKey.
 	Successors map[string]manifest.Path `json:"-"`
 
 	Files   map[manifest.Path]*file   `json:"files"`

@@ -53,9 +53,11 @@ func (l *Ledger) review() (offer []manifest.Path) {
 	return offer
 }
 
-// isMissed reports whether a save or the cluster still has a deleted file, or another node has its successor.
+// isMissed reports whether a save or the cluster still has a deleted file, or its successor has yet to reach some node.
 func (l *Ledger) isMissed(p manifest.Path) bool {
-	return l.MayBeOfSave(p) || l.successorOf(p) != "" || l.in.Committed != nil && l.in.Committed(p).Digest != ""
+	isCommitted := l.in.Committed != nil && l.in.Committed(p).Digest != ""
+	hasSuccessor := l.Successors[l.applicationKey(p)] != ""
+	return l.MayBeOfSave(p) || isCommitted || hasSuccessor
 }
 
 // reviewFile reports whether a file has to be offered again.
