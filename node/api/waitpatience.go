@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/linkstate"
 	"github.com/gatesync/gatesync/internal/policy/artifact"
@@ -27,10 +28,44 @@ func (w *waiter) withTimeout(ctx context.Context) (context.Context, func()) {
 	case !linkstate.IsDefaultTimeout(ctx, timeout):
 		return context.WithTimeout(ctx, timeout)
 	}
+
+	tree := w.req.GetTree()
+	loadsEarlierFiles := w.watchPendingFiles(tree)
 	return withIdleTimeout(ctx, timeout+w.cfg.Peers.Links().Slack(), func() bool {
 		rev := manifest.Revision(w.target.Load())
-		return w.isTransferring(rev) || len(w.loaded) > 0 && (w.isLoading(w.req.GetTree(), rev) || w.handsOver(w.req.GetTree()))
+		isGatewayAtWork := len(w.loaded) > 0 && (loadsEarlierFiles() || w.isLoading(tree, rev) || w.handsOver(tree))
+		return isGatewayAtWork || w.isTransferring(rev)
 	})
+}
+
+// watchPendingFiles returns a function that reports whether some file has been pending at each of its calls.
+// A member answers a wait only when its gateway is done with the files that it had then, also those of a later revision.
+func (s *localService) watchPendingFiles(tree string) func() bool {
+	var remaining []string
+	hasBegun := false
+	return func() bool {
+		pending := s.pendingFiles(tree)
+		if !hasBegun {
+			remaining, hasBegun = pending, true
+		}
+		remaining = lists.Filter(remaining, func(path string) bool { return slices.Contains(pending, path) })
+		return len(remaining) > 0
+	}
+}
+
+// pendingFiles returns the paths that some gateway has yet to load, in one tree or ("") in any.
+func (s *localService) pendingFiles(tree string) (paths []string) {
+	for t := range s.followedTrees() {
+		if tree != "" && tree != t.GetName() {
+			continue
+		}
+		for _, it := range wire.Decode(t.GetGateway().GetArtifacts()).Items {
+			if it.State == artifact.Pending && it.Path != "" {
+				paths = lists.AppendNew(paths, it.Path)
+			}
+		}
+	}
+	return paths
 }
 
 // isTransferring reports whether a link is full of which one end may lack a revision. The revision 0 is not committed yet.
