@@ -82,6 +82,9 @@ func (l *Ledger) reviewFile(p manifest.Path, f *file) bool {
 	if inProgress || !l.hasPassed(t, lists.Latest(f.Since, f.Offered)) || l.in.Deaf || l.isSaving(p) {
 		return false
 	}
+	if !f.isAnswered() && l.mayWaitBehindCAR(p) {
+		return false
+	}
 	if a, _ := l.partAt(p); a != nil && a.Phase == publisher.Open && !f.isAnswered() { // a poll would load the offer over that save
 		return false
 	}
@@ -110,6 +113,22 @@ func (l *Ledger) reviewFile(p manifest.Path, f *file) bool {
 		return false
 	}
 	return f.passedOver(t)
+}
+
+// mayWaitBehindCAR reports whether the silence about a loose file may be that of a poll which is still deploying a CAR.
+// Micro Integrator has no line for a CAR before its end.
+func (l *Ledger) mayWaitBehindCAR(p manifest.Path) bool {
+	if l.Dialect != carbon.MicroIntegratorLog || l.Layout.KindOf(p) == CARs {
+		return false
+	}
+
+	id, _ := l.Layout.split(p)
+	for car, f := range l.bundlesOf(id) {
+		if !f.Open.IsZero() && l.owesLine(car, f) {
+			return true
+		}
+	}
+	return false
 }
 
 // ignoresDeletion reports whether the gateway still serves a deleted file, for which a poll has had no line.
