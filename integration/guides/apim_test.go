@@ -110,9 +110,15 @@ func twoQuickSaves(g *guide) {
 	gw1.Must(g.t, save("updateApi", 2))
 	gw2.Await(g.t, "grep 'version 2' "+apimAPIs+"/admin--quick*")
 	first := gw2.Run(save("updateApi", 3) + "gatesync wait")
-	isOvertaken := strings.Contains(first.Output, "has lost a save")
-	if isOvertaken != (first.Code != 0) {
+	const lostSave = ": tree server: the gateway has lost a save"
+	isOvertaken := strings.Contains(first.Output, "gw2"+lostSave)
+	isOrderUnknown := strings.Contains(first.Output, "gw1"+lostSave) && strings.Contains(first.Output, "It may be the earlier one")
+	if (isOvertaken || isOrderUnknown) != (first.Code != 0) {
 		g.t.Fatalf("wait exits with %d:\n%s", first.Code, first.Output)
+	}
+	if isOrderUnknown {
+		g.t.Logf("the saves lie within one write of the gateway, so the first is given up as the message says:\n%s", first.Output)
+		gw1.Must(g.t, "touch "+apimAPIs+"/admin--quick*")
 	}
 	if isOvertaken {
 		g.t.Logf("a poll has overtaken the save, so it is repeated as the guide says:\n%s", first.Output)
