@@ -63,6 +63,17 @@ func leadsToUnproposed(f waitFacts) (wait, bool) {
 	return wait{on: manifest.LeadsTo(p, target)}, isIncomplete && f.proposals.links.has(p)
 }
 
+// recheckLinkTarget looks again at the busy files to which a new link leads. The link does not wait for a stuck file,
+// and a slow copy that has just ended would still count as one.
+func (l *Loop) recheckLinkTarget(link *work) {
+	if agreed, _ := l.anc.Get(link.path); agreed.Entry.Same(link.obs.Entry) {
+		return
+	}
+	for w := range l.works.inLinkTarget(link.path, link.obs.Entry.LinkTarget()) {
+		l.recheck(w)
+	}
+}
+
 // isUnproposed reports whether a file is on its way to the log, and is not in the batch.
 func (f waitFacts) isUnproposed(w *work) bool {
 	if f.inBatch.has(w.path) || w.stuck() || w.obs.Entry.Kind == manifest.Symlink {

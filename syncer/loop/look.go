@@ -110,10 +110,17 @@ func (l *Loop) recheckBusy() {
 		if l.proposals.parked.has(w.path) {
 			l.askParkedAgain(w)
 		}
-		if w.trouble.tries > 0 && !w.proposal.failed && (w.state == lookDue || w.state == looking) {
-			l.works.get(w.path).trouble.rechecks = maxRechecks // get counts it again
-			l.writerGone(w.path)
-		}
+		l.recheck(w)
+	}
+}
+
+// recheck gives a path that was busy new looks. It does not count as stuck before they have ended.
+func (l *Loop) recheck(w *work) {
+	awaitsLook := w.state == lookDue || w.state == looking
+	wasBusy := w.trouble.tries > 0 && !w.proposal.failed
+	if awaitsLook && wasBusy {
+		l.works.get(w.path).trouble.rechecks = maxRechecks // get counts it again
+		l.writerGone(w.path)
 	}
 }
 
@@ -311,6 +318,9 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 		w.evidence.here = false // another program has written this, not the one whose edit was proposed
 	}
 	l.ready.add(w.path)
+	if !isSame && obs.Entry.Kind == manifest.Symlink {
+		l.recheckLinkTarget(w)
+	}
 	if !unchanged && (obs.Result == Gone || !obs.Entry.IsDir()) {
 		l.hintBelow(w)
 	}
