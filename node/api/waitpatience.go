@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"time"
 
@@ -55,17 +56,28 @@ func (s *localService) watchPendingFiles(tree string) func() bool {
 
 // pendingFiles returns the paths that some gateway has yet to load, in one tree or ("") in any.
 func (s *localService) pendingFiles(tree string) (paths []string) {
-	for t := range s.followedTrees() {
-		if tree != "" && tree != t.GetName() {
-			continue
-		}
-		for _, it := range wire.Decode(t.GetGateway().GetArtifacts()).Items {
-			if it.State == artifact.Pending && it.Path != "" {
-				paths = lists.AppendNew(paths, it.Path)
-			}
+	for _, it := range s.pendingItems(tree) {
+		if it.Path != "" {
+			paths = lists.AppendNew(paths, it.Path)
 		}
 	}
 	return paths
+}
+
+// pendingItems returns each item that a live gateway has yet to load, with the state of its tree. The tree "" stands for all.
+func (s *localService) pendingItems(tree string) iter.Seq2[*pb.TreeState, artifact.Item] {
+	return func(yield func(*pb.TreeState, artifact.Item) bool) {
+		for t := range s.followedTrees() {
+			if tree != "" && tree != t.GetName() {
+				continue
+			}
+			for _, it := range wire.Decode(t.GetGateway().GetArtifacts()).Items {
+				if it.State == artifact.Pending && !yield(t, it) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // isTransferring reports whether a link is full of which one end may lack a revision. The revision 0 is not committed yet.
@@ -87,17 +99,13 @@ func (w *waiter) isTransferring(rev manifest.Revision) bool {
 // isLoading reports whether a gateway works on the changes up to a revision, in one tree or ("") in any.
 // A file stays pending only while the deployer makes progress, or for a bounded number of polls.
 func (s *localService) isLoading(tree string, rev manifest.Revision) bool {
-	for t := range s.followedTrees() {
-		if tree != "" && tree != t.GetName() {
-			continue
-		}
+	for t, it := range s.pendingItems(tree) {
 		// A later change of the same file hides the revision for which the answer is owed.
 		g := t.GetGateway()
 		owesAnswer := g.GetPlaced() >= uint64(rev) && g.GetHealthy() < uint64(rev) && g.GetFailure() == nil
-		for _, it := range wire.Decode(g.GetArtifacts()).Items {
-			if it.State == artifact.Pending && (owesAnswer || it.Revision > 0 && it.Revision <= rev) {
-				return true
-			}
+		isUpToRevision := it.Revision > 0 && it.Revision <= rev
+		if owesAnswer || isUpToRevision {
+			return true
 		}
 	}
 	return false
