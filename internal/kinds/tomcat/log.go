@@ -36,11 +36,11 @@ type event struct {
 
 // head matches what precedes a message in the formats of Tomcat, of Java's console and of Debian's console.
 // A message counts only directly after it, because Tomcat also quotes the malformed requests of clients.
-const head = `^(?:\S+ [\d:.]+ \S+ \[\S+\] org\.apache\.catalina\.(?:startup\.HostConfig|core\.StandardContext)\.\w+` +
-	`|(?:INFO|SEVERE):|\[[\d-]+ [\d:]+\] \[\w+\]) +`
+var head = regexp.MustCompile(`^(?:\S+ [\d:.]+ \S+ \[\S+\] org\.apache\.catalina\.(?:startup\.HostConfig|core\.StandardContext)\.\w+` +
+	`|(?:INFO|SEVERE):|\[[\d-]+ [\d:]+\] \[\w+\]) +`)
 
-// message returns the pattern of a line. Its first group is the text, and the text has the second one.
-func message(text string) *regexp.Regexp { return regexp.MustCompile(head + "(" + text + ")") }
+// message returns the pattern of what follows the head.
+func message(text string) *regexp.Regexp { return regexp.MustCompile("^" + text) }
 
 // messages has the texts of HostConfig and StandardContext. The group is a file, or the name of a context.
 // An application with a descriptor in conf is reloaded for a new WAR, and any other one is deployed anew.
@@ -65,13 +65,18 @@ func parseLine(line string, isTree func(dir string) bool) (event, bool) {
 		return event{}, false
 	}
 
+	text, hasHead := afterHead(line)
+	if !hasHead {
+		return event{}, false
+	}
+
 	for _, m := range messages {
-		found := m.pattern.FindStringSubmatch(line)
+		found := m.pattern.FindStringSubmatch(text)
 		if found == nil {
 			continue
 		}
 
-		e, subject := event{verb: m.verb, text: found[1]}, found[2]
+		e, subject := event{verb: m.verb, text: found[0]}, found[1]
 		switch {
 		case strings.Contains(e.text, "web application archive"):
 			e.war = manifest.Path(filepath.Base(subject))
@@ -84,6 +89,12 @@ func parseLine(line string, isTree func(dir string) bool) (event, bool) {
 		return e, true
 	}
 	return event{}, false
+}
+
+// afterHead returns the message of a line, and reports whether the line has a head.
+func afterHead(line string) (string, bool) {
+	found := head.FindString(line)
+	return line[len(found):], found != ""
 }
 
 // warOf returns the file of a context, such as shop#v2##3.war for /shop/v2##3.
