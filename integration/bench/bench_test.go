@@ -30,7 +30,7 @@ func TestTableHasMediansAndRatios(t *testing.T) {
 	if strings.Contains(got, "memory") {
 		t.Errorf("a column that is empty:\n%s", got)
 	}
-	if got := measured().against(); !strings.Contains(got, "| sync | gatesync | 0.5× |") {
+	if got := measured().against(); !strings.Contains(got, "| sync | gatesync | 0.50× |") {
 		t.Errorf("half the time of the base:\n%s", got)
 	}
 }

@@ -74,6 +74,19 @@ func TestReleaseSetComparesEachOfOurProgramsWithTheBase(t *testing.T) {
 	}
 }
 
+func TestReleaseSetHasMoreRoundsBesideABase(t *testing.T) {
+	first := releaseSet()[0]
+	for _, c := range []struct {
+		base       string
+		most, want int
+	}{{"", 0, first.rounds}, {"older", 0, first.roundsWithBase}, {"older", 1, 1}} {
+		list := planRelease(scenarios(corpora{scale: 1}, "gatesync", c.base, defaultFleet), c.most)
+		if list[0].rounds != c.want {
+			t.Errorf("with the base %q and at most %d rounds, there are %d, want %d", c.base, c.most, list[0].rounds, c.want)
+		}
+	}
+}
+
 func TestTheManualShowsTwoDigits(t *testing.T) {
 	for value, want := range map[float64]string{0.00953: "9.5 ms", 0.617: "620 ms", 0.996: "1 s", 1.34: "1.3 s", 16.6: "17 s", 0: "0 ms"} {
 		if got := roughSeconds(value); got != want {

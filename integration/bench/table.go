@@ -42,7 +42,7 @@ func (r *results) table() string {
 
 // against returns a table of the program under test and its base, or "" if there is no base.
 func (r *results) against() string {
-	lines := [][]string{{"work", "program", "time", "processor", "sent", "memory"}}
+	lines := [][]string{{"work", "program", "time", "processor", "sent", "memory", "disk"}}
 	for _, row := range r.Rows {
 		for _, p := range row.Programs {
 			old := row.of(p.Program + baseSuffix)
@@ -50,13 +50,14 @@ func (r *results) against() string {
 				continue
 			}
 			m, o := p.median(), old.median()
-			time := ratio(m.Seconds, o.Seconds)
+			time := fineRatio(m.Seconds, o.Seconds)
 			if m.Rate > 0 {
-				time += ", rate " + ratio(m.Rate, o.Rate)
+				time += ", rate " + fineRatio(m.Rate, o.Rate)
 			}
 			lines = append(lines, []string{
-				row.Name, p.Program, time, ratio(m.Processor, o.Processor),
-				ratio(float64(m.Sent), float64(o.Sent)), ratio(float64(m.Memory), float64(o.Memory)),
+				row.Name, p.Program, time, fineRatio(m.Processor, o.Processor),
+				fineRatio(float64(m.Sent), float64(o.Sent)), fineRatio(float64(m.Memory), float64(o.Memory)),
+				fineRatio(float64(m.Disk), float64(o.Disk)),
 			})
 		}
 	}
@@ -82,6 +83,14 @@ func ratio(v, of float64) string {
 		return ""
 	}
 	return rounded(v/of, 2) + "×"
+}
+
+// fineRatio is ratio with two decimals, which show on which side of a tenth it is.
+func fineRatio(v, of float64) string {
+	if v == 0 || of == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.2f×", v/of)
 }
 
 // rounded writes v with that many digits, or with all that it has before the point: 120, not 1.2e+02.
