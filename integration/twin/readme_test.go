@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/testbed/docpage"
 )
@@ -88,8 +89,36 @@ func outage(failed, lost string, events int) string {
 }
 
 func sideBySide(shared, synced string) string {
-	if shared == synced {
-		return shared + " for both"
+	switch {
+	case shared == synced:
+		return "a tie: " + shared
+	case isTie(shared, synced):
+		return "a tie: " + shared + " / " + synced
 	}
 	return shared + " / " + synced
+}
+
+// isTie reports whether two times differ by at most a tenth, or by a tenth of a second. No outage at all never ties with one.
+func isTie(first, second string) bool {
+	a, errOfFirst := time.ParseDuration(strings.ReplaceAll(first, " ", ""))
+	b, errOfSecond := time.ParseDuration(strings.ReplaceAll(second, " ", ""))
+	if errOfFirst != nil || errOfSecond != nil || min(a, b) == 0 {
+		return false
+	}
+	return (a - b).Abs() <= max(max(a, b)/10, 100*time.Millisecond)
+}
+
+func TestOnlyCloseTimesAreTies(t *testing.T) {
+	for _, c := range []struct{ shared, synced, want string }{
+		{"0.1 s", "0.1 s", "a tie: 0.1 s"},
+		{"70 s", "68 s", "a tie: 70 s / 68 s"},
+		{"0.4 s", "0.5 s", "a tie: 0.4 s / 0.5 s"},
+		{"24 s", "31 s", "24 s / 31 s"},
+		{"0.1 s", "0 s", "0.1 s / 0 s"},
+		{"never", "129 s", "never / 129 s"},
+	} {
+		if got := sideBySide(c.shared, c.synced); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
 }
