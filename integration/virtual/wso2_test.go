@@ -21,6 +21,8 @@ import (
 const (
 	// missingWord makes a file name a class that the gateways lack.
 	missingWord = "MISSING"
+	// truncatedWord cuts a CAR in half, so that it fails the check.
+	truncatedWord = "TRUNCATED"
 	// placeholderWord stands for the sequence that Synapse makes up for a new tenant.
 	placeholderWord = "PLACEHOLDER"
 
@@ -76,7 +78,11 @@ func (s *session) save(args []string) error {
 // carOf returns the Carbon application for a file like shop.car or shop_1.0.1.car. The versions of one name have the same API.
 func carOf(file, text string) string {
 	name, version, _ := strings.Cut(strings.TrimSuffix(path.Base(file), ".car"), "_")
-	return apim.CAR(name, cmp.Or(version, "1.0.0"), text)
+	car := apim.CAR(name, cmp.Or(version, "1.0.0"), text)
+	if strings.Contains(text, truncatedWord) {
+		return car[:len(car)/2]
+	}
+	return car
 }
 
 // wso2Work lets a user do something that a WSO2 gateway may refuse or miss.

@@ -50,6 +50,7 @@ type following struct {
 	// These belong to the goroutine.
 	stopped bool
 	tested  time.Time
+	dropped artifact.Dropped
 }
 
 // follow has the follower look until ctx ends.
@@ -107,7 +108,9 @@ func (g *Gate) completed(r artifact.Report, now time.Time) artifact.Report {
 	earlier, placed := g.following.report.Lacks, g.following.disk.Revision
 	g.mu.Unlock()
 
-	r.Lacks = artifact.DateLacks(r.WithHeldRemovals(notes.RefusesRemoval), earlier, now)
+	dropped := g.following.dropped.After(r, notes.HoldsRemoval)
+	g.following.dropped = dropped
+	r.Lacks = artifact.DateLacks(dropped.AddTo(r.Lacks), earlier, now)
 	r.Placed = placed
 	return r
 }

@@ -37,13 +37,14 @@ func (v NotesVersion) Undoes(p manifest.Path) bool {
 	return note.Guard == GuardRestored || note.IsHeldDeletion()
 }
 
-// RefusesRemoval reports whether the disk lacks a path because the check holds its removal, as when another file names it.
-func (v NotesVersion) RefusesRemoval(p manifest.Path) bool {
+// HoldsRemoval reports whether the disk lacks a path whose removal waits for a person.
+// The check has refused it, or it is a part of a mass deletion or of a restored backup.
+func (v NotesVersion) HoldsRemoval(p manifest.Path) bool {
 	if v.sum == nil {
 		return false
 	}
 	note := v.sum.notes[p]
-	return note.Guard == GuardCheck && note.Entry.Absent()
+	return note.Entry.Absent() && (note.Guard == GuardCheck || v.Undoes(p))
 }
 
 // Outlook returns the present one.

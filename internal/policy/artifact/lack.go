@@ -39,12 +39,19 @@ func hasLack(lacks []Lack, path string) bool {
 
 // DateLacks returns the lacks of a look, each with the time of the first look that has found it or its predecessor.
 func DateLacks(lacks, earlier []Lack, now time.Time) []Lack {
+	found := make(map[string]time.Time, len(earlier))
+	firstThatRan := now
+	for _, was := range earlier {
+		found[was.Path] = lists.Earliest(cmp.Or(found[was.Path], now), was.Since)
+		if was.Ran {
+			firstThatRan = lists.Earliest(firstThatRan, was.Since)
+		}
+	}
+
 	return lists.Map(lacks, func(l Lack) Lack {
-		l.Since = now
-		for _, was := range earlier {
-			if was.Path == l.Path || was.Ran && l.Ran {
-				l.Since = lists.Earliest(l.Since, was.Since)
-			}
+		l.Since = cmp.Or(found[l.Path], now)
+		if l.Ran {
+			l.Since = lists.Earliest(l.Since, firstThatRan)
 		}
 		return l
 	})
@@ -56,10 +63,30 @@ func (s Summary) IsWithout(path string) bool {
 	return refuses || hasLack(s.Lacks, path)
 }
 
-// WithHeldRemovals returns the lacks of a report, and one for each removed file whose deletion is held.
-func (r Report) WithHeldRemovals(isHeld func(manifest.Path) bool) []Lack {
-	lacks := slices.Clone(r.Lacks)
-	for _, p := range lists.Filter(r.Removed, isHeld) {
+// Dropped has the files that a gateway has undeployed because of a removal that was held.
+type Dropped map[manifest.Path]bool
+
+// After returns the set after a further look. A file stays in it until the cluster has deleted it,
+// or until it is back and the gateway is done with it. A restore alone does not make the gateway serve it.
+func (d Dropped) After(r Report, isHeld func(manifest.Path) bool) Dropped {
+	next := Dropped{}
+	for _, p := range r.Removed {
+		if d[p] || isHeld(p) {
+			next[p] = true
+		}
+	}
+	for _, p := range r.FirstAwaited {
+		if d[p] {
+			next[p] = true
+		}
+	}
+	return next
+}
+
+// AddTo returns some lacks with one for each dropped file.
+func (d Dropped) AddTo(others []Lack) []Lack {
+	lacks := lists.Filter(others, func(l Lack) bool { return !d[manifest.Path(l.Path)] })
+	for p := range d {
 		lacks = append(lacks, Lack{Path: string(p), Ran: true})
 	}
 	slices.SortFunc(lacks, func(a, b Lack) int { return cmp.Compare(a.Path, b.Path) })

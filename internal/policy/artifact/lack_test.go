@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -99,8 +100,26 @@ func TestOnlyASuccessorThatSomeNodeMayLackIsAnnounced(t *testing.T) {
 
 func TestOnlyAHeldRemovalIsALack(t *testing.T) {
 	r := Report{Removed: []manifest.Path{"held", "travels"}}
-	got := r.WithHeldRemovals(func(p manifest.Path) bool { return p == "held" })
-	if len(got) != 1 || got[0] != (Lack{Path: "held", Ran: true}) {
+	dropped := Dropped{}.After(r, func(p manifest.Path) bool { return p == "held" })
+	got := dropped.AddTo([]Lack{{Path: "refused"}, {Path: "held"}})
+	if !slices.Equal(got, []Lack{{Path: "held", Ran: true}, {Path: "refused"}}) {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestADroppedFileIsLackedUntilTheGatewayIsDoneWithIt(t *testing.T) {
+	files := []manifest.Path{"dropped", "other"}
+	noneIsHeld := func(manifest.Path) bool { return false }
+	for name, c := range map[string]struct {
+		report Report
+		want   Dropped
+	}{
+		"the hold has ended":             {Report{Removed: files}, Dropped{"dropped": true}},
+		"it is back on the disk":         {Report{Summary: Summary{FirstAwaited: files}}, Dropped{"dropped": true}},
+		"it runs, or is deleted for all": {Report{}, Dropped{}},
+	} {
+		if got := (Dropped{"dropped": true}).After(c.report, noneIsHeld); !maps.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
 	}
 }
