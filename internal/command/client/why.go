@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/policy/whichtree"
 	"github.com/gatesync/gatesync/manifest"
@@ -57,6 +60,8 @@ func (c Client) Explain(ctx context.Context, tree, typed string) (Explanation, e
 		return c.ExplainFile(ctx, files[0])
 	case len(files) > 1:
 		return asPath, &NameError{typed, files}
+	case mayBeContext && status.Code(err) == codes.InvalidArgument:
+		return asPath, fmt.Errorf("%w\nno API has that context either, so check the spelling", err)
 	case inDoubt:
 		doubt.Why = "no file or API has the name " + text.Path(typed) + ": check the spelling, or look for it as a path"
 	}
