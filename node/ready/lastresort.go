@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -36,6 +37,11 @@ func (f Facts) Shortfall() (s Shortfall) {
 			rest.Trees = append(rest.Trees, t)
 		}
 	}
+
+	rest.Gateways = lists.Map(f.Gateways, func(g Gateway) Gateway {
+		g.ServesMore = lists.Without(g.ServesMore, s.Trees) // the gateway lacks the artifacts of the held paths, too
+		return g
+	})
 	s.Only = len(rest.Reasons()) == 0
 	return s
 }

@@ -168,3 +168,18 @@ func TestANodeThatStartsWithoutItsDirectoryListensFirst(t *testing.T) {
 		}
 	}
 }
+
+// The gateway of a node with held deletions also lacks their artifacts. That must not shorten the overlap with a better one.
+func TestALastResortGivesWayInTimeAlthoughItLacksArtifacts(t *testing.T) {
+	f := lacking(24)
+	state := ready.LastResort{}.Next(second(0), f, nil)
+
+	for at := 1; at <= 6; at++ {
+		f.Gateways = gateway(0, at)
+		f.Gateways[0].ServesMore = []string{"server"}
+		state = state.Next(second(at), f, f.Gateways)
+		if want := at < 6; state.Keeps() != want {
+			t.Errorf("%d s after the first report of the better gateway, it stays ready: %v", at-1, state.Keeps())
+		}
+	}
+}
