@@ -280,7 +280,7 @@ func (f *follower) updateReport(view manifest.View) {
 		f.states.Items = slices.DeleteFunc(f.states.Items, f.isLossOfIgnoredFile)
 	}
 	ledgerRests := f.allRun || f.ledger.AtRest()
-	awaitsCommit := len(artifact.Unreleased(f.states.Successors, nil)) > 0
+	awaitsCommit := len(f.states.Removed) > 0 || len(artifact.Unreleased(f.states.Successors, nil)) > 0
 	f.allRun = ledgerRests && !awaitsCommit && len(f.states.Items) == 0 && len(f.states.Outages) == 0
 
 	f.report = f.states
