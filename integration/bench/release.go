@@ -16,16 +16,16 @@ type releasePart struct {
 }
 
 // releaseSet is what `make bench-release` measures for the manual. It must end within a quarter of an hour on two cores.
-// With a base, each of its programs also runs in that version, and it takes about 70 minutes.
+// With a base, each of its programs also runs in that version, and it takes about an hour.
 func releaseSet() []releasePart {
 	copiers := []string{withWSO2, pushOverSSH, plainOverSSH, syncOverSSH, fsyncOverSSH}
 	return []releasePart{
-		{"wso2/2000", 3, 15, []string{"gatesync", withWSO2}},
-		{"current S", 3, 9, copiers},
+		{"wso2/2000", 3, 11, []string{"gatesync", withWSO2}},
+		{"current S", 3, 7, copiers},
 		{"current L", 1, 3, copiers},
 		{"rest", 1, 3, []string{withWSO2}},
-		{"fleet", 1, 7, []string{"gatesync"}},
-		{"history", 2, 9, []string{"gatesync"}},
+		{"fleet", 1, 5, []string{"gatesync"}},
+		{"history", 2, 7, []string{"gatesync"}},
 		{"sites", 1, 3, []string{nginxAlone, withNginx}},
 		{"sites/wrong-port", 3, 3, []string{withNginx}},
 		{"far-file", 1, 5, []string{"gatesync", "rsync"}},
