@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -205,16 +206,25 @@ func (s *farm) alternatingSaves() {
 }
 
 // skippedFile changes a file before the poll of the gateway that has written it, which takes the change for its own.
+// In the second round, that gateway's daemon is frozen during both writes.
 func (s *farm) skippedFile() {
 	first, second := s.nodes[0], s.nodes[1]
 	onDisk := (&carbonDisk{home: s.units[second].home}).file(savedAPI)
-	for round := range 2 {
+	for round, isFrozen := range []bool{false, true} {
+		if isFrozen {
+			first.signal(syscall.SIGSTOP)
+		}
 		s.save(first, savedAPI, api(savedAPI, edition(10+round)))
 		eventually(s.b.t, time.Minute, "the first save is written", func() error {
 			return withinAsGateway(time.Minute, func() error { return checkFile("/", onDisk, s.serves[savedAPI]) })
 		})
+		time.Sleep(3 * time.Second) // no node can tell two writes apart that both come between two of its regular looks
+
 		s.serves[savedAPI] = api(savedAPI, edition(20+round))
 		s.b.check(withinAsGateway(time.Minute, func() error { return os.WriteFile(onDisk, []byte(s.serves[savedAPI]), 0o644) }))
+		if isFrozen {
+			first.signal(syscall.SIGCONT)
+		}
 		s.confirm(second)
 	}
 }

@@ -126,6 +126,24 @@ func (l *Ledger) saveWritten(key string, p manifest.Path) {
 	l.Files[p].saved()
 }
 
+// longestBlindTime is the longest pause between two looks that is taken to hide only one write of a file.
+const longestBlindTime = 2 * time.Second
+
+// doubtUnwatchedSave waits for the deployer's line if another machine may have overwritten a save before any look has found it.
+// The deployer would skip that version as the gateway's own, so the file gets an offer.
+func (l *Ledger) doubtUnwatchedSave(w *write) {
+	blindTime := w.Since.Sub(lists.Latest(l.Heard, w.save.First))
+	isOnFileServer := l.in.OtherClock
+	if !isOnFileServer || l.Heard.IsZero() || !l.Timers.HotDeployment || blindTime <= longestBlindTime {
+		return
+	}
+
+	w.f.Runs = ""
+	w.f.Noticed = l.in.Now
+	w.f.Doubt.miss()
+	l.await(w.f)
+}
+
 // overtakeSave notes that the deployer has loaded or dropped an artifact. That undoes a save which is not written yet.
 func (l *Ledger) overtakeSave(key string, e Entry) {
 	l.discountCall(key, e)

@@ -107,3 +107,43 @@ func TestLinesOfTheTrackerAloneLoseNoSave(t *testing.T) {
 	s.pass(2 * time.Minute)
 	s.wantLost()
 }
+
+// onFileServer returns a site whose files other machines can write in place.
+func onFileServer(t *testing.T) *site {
+	s := running(t, "2.6.0", "api/a")
+	s.complete = func(in *Input) { in.OtherClock = true }
+	s.pass(time.Second)
+	return s
+}
+
+func TestAWriteOverAnUnseenSaveIsNotTakenForTheSave(t *testing.T) {
+	for name, watched := range map[string]time.Duration{"no look since the call": 0, "no look since the write": 3 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			s := onFileServer(t)
+			s.save("v2", "api/a")
+			s.pass(watched)
+			s.unwatched(7*time.Second - watched)
+			if got := s.content[pathOf("api/a")]; got != contentOf("api/a", "v2") {
+				t.Fatalf("the gateway has not written the save: %s", got)
+			}
+
+			s.Write("server/"+string(pathOf("api/a")), contentOf("api/a", "of another machine"))
+			s.pass(time.Second)
+			s.want("api/a", artifact.Pending, 0)
+
+			s.pass(time.Minute)
+			s.want("api/a", artifact.Runs, 1)
+			s.wantLost()
+		})
+	}
+}
+
+func TestAWatchedSaveOnAFileServerNeedsNoOffer(t *testing.T) {
+	s := onFileServer(t)
+	s.save("v2", "api/a")
+	s.pass(5 * time.Second)
+	s.want("api/a", artifact.Runs, 0)
+
+	s.pass(time.Minute)
+	s.want("api/a", artifact.Runs, 0)
+}
