@@ -12,7 +12,7 @@ import (
 // streamOfMaintenance has those choices, so that they change no other step of a seed.
 const streamOfMaintenance = 11
 
-// drainTime is the pause of the guide's rolling restart between the drain and the stop.
+// drainTime is each of the pauses of the guide's rolling restart: after a drain, and after its end.
 const drainTime = 15 * time.Second
 
 // addMaintenance chooses the balancer of a random story. If no operator acts in it yet, one may do so now.
@@ -59,13 +59,14 @@ func (o operator) crash(args []string) error {
 }
 
 // maintain is one turn of the guide's rolling restart. Beside a shared directory, the operator disables the server in the balancer.
-// The step takes the same time in both runs, so its gate runs in the background.
+// Its gate runs in the background, so that the step takes the same time in both runs. The next turn waits for it, as in the guide.
 func (o operator) maintain(args []string) error {
 	downtime, start, err := parseTimes(args)
 	if err != nil {
 		return err
 	}
 
+	o.awaitEarlierTurn()
 	o.setDrained(true)
 	time.Sleep(drainTime)
 	o.node.Gateway.Stop()
@@ -82,6 +83,14 @@ func (o operator) maintain(args []string) error {
 	})
 	o.node.Gateway.StartSlowly(start)
 	return nil
+}
+
+// awaitEarlierTurn waits until the balancer has had the time to take each drained gateway back.
+func (o operator) awaitEarlierTurn() {
+	isAway := func(node string) bool { return o.ledger.wasDrained(node, time.Now().Add(-drainTime)) }
+	for slices.ContainsFunc(o.gateways(), isAway) {
+		time.Sleep(time.Second)
+	}
 }
 
 // gateRestart runs the `wait` that follows a restart. Another team's mistake may fail it, but never before the gateway runs.
