@@ -141,6 +141,10 @@ func (e editCommand) report(ctx context.Context, res client.Result) error {
 	if err != nil {
 		return e.failed(res, err)
 	}
+	if err := e.daemon.RequireUnchanged(ctx, e.edit, res); err != nil {
+		return e.failed(res, err)
+	}
+
 	at.UntestedByRollout = untested
 	e.daemon.ExplainDelay(ctx, e.edit.Tree, at, res.Changes)
 	e.app.showReplication(at)

@@ -100,7 +100,7 @@ func (c Client) awaitNewFile(ctx context.Context, exists func() bool) bool {
 	s, err := Status(ctx, c)
 	followed := slices.ContainsFunc(s.Trees, func(t status.TreeStatus) bool { return t.Release != nil && t.Release.Artifacts != nil })
 	if err == nil && followed {
-		_ = c.settle(ctx, newFileTimeout) // only the file matters
+		_, _ = c.settle(ctx, newFileTimeout) // only the file matters
 	}
 	return exists()
 }

@@ -72,6 +72,8 @@ type Result struct {
 	// The gateways must run Content after a deployment, and need ContentRevision for that. Other edits have neither.
 	Content         deploy.Content
 	ContentRevision manifest.Revision
+
+	begunAt manifest.Revision // the newest one before the edit was planned
 }
 
 // maxAttempts is how often an edit is planned while other writers change its files.
@@ -80,7 +82,8 @@ const maxAttempts = 5
 // Commit plans an edit and commits it. It does not wait for the nodes.
 func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, error) {
 	// Uncommitted edits on this node would otherwise be committed afterwards, and overwrite this one.
-	switch err := c.settle(ctx, min(settleTimeout, o.Timeout)); {
+	begunAt, err := c.settle(ctx, min(settleTimeout, o.Timeout))
+	switch {
 	case errors.Is(err, cluster.ErrNoQuorum):
 		return Result{}, err
 	case err != nil:
@@ -97,7 +100,7 @@ func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, er
 		}
 		// With NoCheck, a revision without changes makes nodes take the files that they have refused.
 		if err != nil || o.DryRun || len(changes) == 0 && (!o.NoCheck || o.IfChanged) {
-			return Result{Changes: changes}, err
+			return Result{Changes: changes, begunAt: begunAt}, err
 		}
 		res, err := c.propose(ctx, e, o, changes)
 		raceLost := slices.ContainsFunc(res.Refused, func(r manifest.Refusal) bool { return r.Reason == manifest.Conflict })
@@ -105,13 +108,33 @@ func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, er
 		case err != nil:
 			return Result{}, err
 		case res.Revision == 0 && len(res.Refused) == 0: // another writer has just made the same changes
-			return Result{}, nil
+			return Result{begunAt: begunAt}, nil
 		case len(res.Refused) == 0:
 			return Result{Revision: res.Revision, Changes: changes, StepByStep: res.StepByStep, Undrained: res.Undrained}, nil
 		case attempt == maxAttempts || !raceLost:
 			return Result{}, refusedError(res)
 		}
 	}
+}
+
+// RequireUnchanged returns an error if an edit that has found nothing to change would change something now.
+// Its files may have been on trial, as when a pipeline repeats an interrupted command.
+func (c Client) RequireUnchanged(ctx context.Context, e Edit, res Result) error {
+	if res.Revision != 0 || e.plan == nil { // a deployment has no plan, and awaits its content
+		return nil
+	}
+
+	now, err := Status(ctx, c)
+	if err != nil || manifest.Revision(now.Revision) == res.begunAt {
+		return err
+	}
+
+	changes, err := e.plan(ctx)
+	if err != nil || len(changes) == 0 {
+		return err
+	}
+	const format = "%s was taken back or changed while this command waited, so the gateways do not run these files: see `gatesync log`"
+	return fmt.Errorf(format, text.Path(string(changes[0].Path)))
 }
 
 func (c Client) propose(ctx context.Context, e Edit, o CommitOptions, changes []manifest.Committed) (manifest.Result, error) {
@@ -163,17 +186,17 @@ const maxRefusalsShown = 5
 // settleTimeout bounds the wait for edits on this node that are not committed yet.
 const settleTimeout = 10 * time.Second
 
-// settle waits until the edits on this node are committed.
-func (c Client) settle(ctx context.Context, timeout time.Duration) error {
+// settle waits until the edits on this node are committed. It returns the newest revision from before that.
+func (c Client) settle(ctx context.Context, timeout time.Duration) (manifest.Revision, error) {
 	s, err := Status(ctx, c)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if diagnosis.AwaitsRollout(s, s.Node.Name) { // its edits wait, too
 		timeout = min(timeout, time.Second)
 	}
 	_, err = c.Wait(ctx, &pb.WaitRequest{Only: []string{s.Node.ID}, OnlyCommit: true, TimeoutNs: int64(timeout)})
-	return err
+	return manifest.Revision(s.Revision), err
 }
 
 // readReplicated reads the paths of a tree that are not ignored, as of a revision. 0 is the newest, with
