@@ -19,6 +19,9 @@ type Lack struct {
 	Ran        bool              // the gateway served an earlier version until this one came, perhaps from another file
 	LostBeside bool              // the gateway has an Outage for the file that IsBeside
 	Since      time.Time         // see DateLacks; other nodes do not learn it
+
+	// HasNoVersion is set if the gateway is known to run no other file of the application. Older nodes do not tell.
+	HasNoVersion bool
 }
 
 // Successor is a file that is to replace another version of its application. A node that loses that version first lacks it.
@@ -94,20 +97,27 @@ func (d Dropped) AddTo(others []Lack) []Lack {
 }
 
 // ServesMore reports whether the gateway runs an artifact that another one has lacked since before some time, and lacks none
-// that the other one has. Both summaries are Briefs and one rule judges them, so two gateways never give way to each other.
+// that the other one has. A service that has never run has no clients yet, so it counts only if neither gateway has lost one.
+// Both summaries are Briefs and one rule judges them, so two gateways never give way to each other.
 func (s Summary) ServesMore(other Summary, before time.Time) bool {
 	isKnown := s.TellsLacks && s.Silent == "" && len(s.Lacks) < MaxLacks
-	if !isKnown || slices.ContainsFunc(s.Lacks, other.serves) {
+	if !isKnown {
 		return false
 	}
-	return slices.ContainsFunc(other.Lacks, func(l Lack) bool { return l.Since.Before(before) && s.serves(l) })
+
+	ahead, behind := lists.Filter(other.Lacks, s.serves), lists.Filter(s.Lacks, other.serves)
+	hasRun := func(l Lack) bool { return l.Ran }
+	if slices.ContainsFunc(slices.Concat(ahead, behind), hasRun) {
+		ahead, behind = lists.Filter(ahead, hasRun), lists.Filter(behind, hasRun)
+	}
+	return len(behind) == 0 && slices.ContainsFunc(ahead, func(l Lack) bool { return l.Since.Before(before) })
 }
 
 // serves reports whether the gateway runs some version of what another one lacks.
 // A gateway that refuses the same file still runs the version beside it, unless it reports the loss of that too.
 func (s Summary) serves(l Lack) bool {
 	if same, isShared := lists.Find(s.Lacks, func(own Lack) bool { return own.Path == l.Path }); isShared {
-		return l.LostBeside && !same.LostBeside
+		return l.LostBeside && !same.LostBeside && !same.HasNoVersion
 	}
 	if slices.Contains(s.FirstAwaited, manifest.Path(l.Path)) {
 		return false

@@ -42,6 +42,8 @@ func TestWhichGatewayServesMore(t *testing.T) {
 		"both lack it":                {tells(shop), tells(shop), false},
 		"it runs the version before":  {tells(lost), tells(shop), true},
 		"both have lost the service":  {tells(lost), tells(lost), false},
+		"it has no version either":    {tells(lost), tells(Lack{Path: "shop", Revision: 5, HasNoVersion: true}), false},
+		"it lacks only a new service": {tells(update), tells(faulty), true},
 		"each has lost another one":   {tells(faulty, lost), tells(lostFaulty, shop), false},
 		"it has never run the file":   {tells(update), tells(shop), false},
 		"beside a common fault":       {tells(faulty, shop), tells(faulty), true},

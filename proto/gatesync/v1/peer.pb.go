@@ -1956,6 +1956,7 @@ type LackedArtifacts struct {
 	Revisions     []uint64 `protobuf:"varint,2,rep,packed,name=revisions,proto3" json:"revisions,omitempty"` // for each path: the revision of the file, or 0 if the gateway has served an earlier version
 	Awaited       [][]byte `protobuf:"bytes,3,rep,name=awaited,proto3" json:"awaited,omitempty"`             // the files that it has yet to load, and in whose place it runs nothing
 	Placed        uint64   `protobuf:"varint,4,opt,name=placed,proto3" json:"placed,omitempty"`              // both lists cover the files up to this revision; 0: that is not known
+	Unserved      []bool   `protobuf:"varint,5,rep,packed,name=unserved,proto3" json:"unserved,omitempty"`   // for each path: the gateway is known to run no other version of its application
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2016,6 +2017,13 @@ func (x *LackedArtifacts) GetPlaced() uint64 {
 		return x.Placed
 	}
 	return 0
+}
+
+func (x *LackedArtifacts) GetUnserved() []bool {
+	if x != nil {
+		return x.Unserved
+	}
+	return nil
 }
 
 type Artifact struct {
@@ -5003,12 +5011,13 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04told\x18\x03 \x03(\tR\x04told\x12\x14\n" +
-	"\x05fails\x18\x04 \x01(\bR\x05fails\"w\n" +
+	"\x05fails\x18\x04 \x01(\bR\x05fails\"\x93\x01\n" +
 	"\x0fLackedArtifacts\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\fR\x05paths\x12\x1c\n" +
 	"\trevisions\x18\x02 \x03(\x04R\trevisions\x12\x18\n" +
 	"\aawaited\x18\x03 \x03(\fR\aawaited\x12\x16\n" +
-	"\x06placed\x18\x04 \x01(\x04R\x06placed\"\xf9\x01\n" +
+	"\x06placed\x18\x04 \x01(\x04R\x06placed\x12\x1a\n" +
+	"\bunserved\x18\x05 \x03(\bR\bunserved\"\xf9\x01\n" +
 	"\bArtifact\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x1a\n" +

@@ -95,6 +95,7 @@ func encodeLacks(s *artifact.Summary) *pb.LackedArtifacts {
 		}
 		m.Paths = append(m.Paths, []byte(l.Path))
 		m.Revisions = append(m.Revisions, uint64(l.Revision))
+		m.Unserved = append(m.Unserved, l.HasNoVersion)
 	}
 	return m
 }
@@ -109,6 +110,7 @@ func decodeLacks(m *pb.LackedArtifacts, outages []artifact.Outage) (lacks []arti
 		}
 
 		l.Ran = l.Revision == 0
+		l.HasNoVersion = i < len(m.GetUnserved()) && m.GetUnserved()[i]
 		l.LostBeside = slices.ContainsFunc(outages, func(o artifact.Outage) bool { return o.Path == p && o.IsBeside() })
 		lacks = append(lacks, l)
 	}

@@ -204,9 +204,10 @@ func (l *Ledger) newContent(f *file, was file) {
 	}
 	f.Refusal = nil
 	f.PollError = ""
-	f.EarlierError = ""
 	if was.Refusal != nil {
 		f.EarlierError = was.Refusal.Error // this change may be the beginning of its write-back
+	} else if !was.Gone() { // `rm` and `cp` are one change for the deployer
+		f.EarlierError = ""
 	}
 	f.Doubt = doubtNone
 	if f.Poll.skips() {

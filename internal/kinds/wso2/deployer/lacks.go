@@ -215,7 +215,12 @@ func (l *Ledger) lackOf(
 	isTriedAgain := f.isProvisional() || followsRefusal && !l.hasWholeStandIn(p, f)
 	refusesCommitted := (it.State == artifact.Refused || isTriedAgain) && lack.Revision > 0
 	lack.Ran = lack.Ran || f.Ran && refusesCommitted
-	return lack, lack.Ran || refusesCommitted
+	if !lack.Ran && !refusesCommitted {
+		return artifact.Lack{}, false
+	}
+
+	lack.HasNoVersion = l.Layout.KindOf(p) == CARs && l.otherVersionOf(p) == ""
+	return lack, true
 }
 
 // withdrawnApplications returns the applicationKeys of the refused CARs that were deleted since the last poll.

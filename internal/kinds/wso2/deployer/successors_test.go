@@ -40,7 +40,8 @@ func TestAGatewayLacksARemovedCARWhoseSuccessorIsOnAnotherNode(t *testing.T) {
 	s.step()
 	s.ledger.Successors = nil
 	s.step()
-	if want := []artifact.Lack{{Path: string(pathOf("shop_2.car")), Revision: 1, Ran: true}}; !slices.Equal(s.lacks(), want) {
+	want := []artifact.Lack{{Path: string(pathOf("shop_2.car")), Revision: 1, Ran: true, HasNoVersion: true}}
+	if !slices.Equal(s.lacks(), want) {
 		t.Errorf("until the next poll it lacks %+v, want %+v", s.lacks(), want)
 	}
 
