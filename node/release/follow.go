@@ -268,6 +268,16 @@ func (g *Gate) awaitsAnswer() bool {
 	return g.facts.Log.Rollout != nil && (unseen || f.report.Pending > 0)
 }
 
+// runsUncommitted reports whether the gateway has loaded a new file that is on its way into a rollout. The files on trial may need it,
+// so they do not go on without it. The caller holds the lock.
+func (g *Gate) runsUncommitted() bool {
+	view := g.facts.Log
+	return view.Rollout != nil && slices.ContainsFunc(g.facts.Disk.Moving, func(p manifest.Path) bool {
+		_, runs := g.following.report.Running[p]
+		return runs && view.Manifest.Entry(p).Absent()
+	})
+}
+
 // refusalOnTrial describes a file that the gateway has refused and a rollout is trying, or returns "". The caller holds the lock.
 func (g *Gate) refusalOnTrial() string {
 	r := g.facts.Log.Rollout

@@ -69,6 +69,7 @@ func (g *Gate) Health() (h Health) {
 		h.Busy = g.awaitsAnswer()
 		h.Failed = g.refusalOnTrial()
 	}
+	h.Trial.Inexact = h.Trial.Inexact || g.runsUncommitted()
 	h.Held = g.hold != nil && (g.hold.Deployment == nil || g.hold.Deployment.Phase == deploy.Open)
 	if g.refused != nil {
 		h.Refused, h.Failed = g.refused.upTo, "its check refuses the files: "+g.refused.Why
