@@ -7,7 +7,8 @@ type Change struct {
 	Path   Path
 	Expect Revision // the revision that last changed the path, as the proposer knows it; 0: the path is absent
 	New    Entry    // the zero Entry deletes
-	// MissingSince is when the proposer first found a deleted path missing, on the clock of Changeset.Time; 0: unknown.
+	// MissingSince is when the proposer first found the path missing, on the clock of Changeset.Time; 0: unknown.
+	// For a file that was removed and created again, it is when the proposer found it back.
 	MissingSince int64
 }
 

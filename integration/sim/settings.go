@@ -57,6 +57,7 @@ func (n *node) loopConfig() loop.Config {
 	cfg.LostLock = n.lostLock
 	cfg.LocalTarget = n.localTarget
 	cfg.IsChangeWithheld = n.isChangeWithheld
+	cfg.IsRefusedCopy = n.isRefusedCopy
 
 	if opt.configured != nil {
 		opt.configured(&cfg)
@@ -81,12 +82,15 @@ func (n *node) lostLock(_ string, p manifest.Path, _ manifest.Node) string {
 }
 
 // isChangeWithheld implements loop.Config.IsChangeWithheld. Each change that a hold keeps from the node counts as faulty.
-func (n *node) isChangeWithheld(p manifest.Path, _ int64) bool {
+func (n *node) isChangeWithheld(p manifest.Path, _ int64, _ bool) bool {
 	changesPath := func(ch manifest.Committed) bool { return ch.Path == p }
 	return n.hold > 0 && slices.ContainsFunc(n.keptCommits(), func(c manifest.Commit) bool {
 		return c.Revision > n.hold && slices.ContainsFunc(c.Changes, changesPath)
 	})
 }
+
+// isRefusedCopy implements loop.Config.IsRefusedCopy. The gateways refuse each eighth revision.
+func (n *node) isRefusedCopy(_ manifest.Path, rev manifest.Revision, _ int64) bool { return rev%8 == 0 }
 
 // localTarget implements loop.Config.LocalTarget.
 func (n *node) localTarget(e manifest.Entry) (string, error) {

@@ -9,50 +9,40 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// This file lets a person correct a refused copy on a node from which the rollout keeps that copy.
+// This file lets a person correct a copy on a node that has not got it, because of a rollout or because its daemon was away.
 // The person can neither overwrite nor remove the file there.
 
-// refusedCopies returns the copies among some commits to which another gateway has lost a service.
-func (g *Gate) refusedCopies(ahead []manifest.Commit) []takeback.RefusedCopy {
-	if g.cfg.OutagesOfOthers == nil || len(ahead) == 0 {
+// refusals returns the committed files in which the other gateways have found a fault.
+func (g *Gate) refusals() []takeback.Refusal {
+	if g.cfg.Follower == nil || g.cfg.SaidByOthers == nil {
 		return nil
 	}
 
-	newest, _ := g.Log.View(g.cfg.Tree)
-	return takeback.PendingOf(ahead).RefusedCopies(g.cfg.OutagesOfOthers(), newest.Manifest)
-}
-
-// removalsOfSuperseded deletes the refused copies of which some edits have another version, which was written later.
-func (g *Gate) removalsOfSuperseded(
-	ctx context.Context, edits []manifest.Change, copies []takeback.RefusedCopy,
-) (removals []manifest.Change) {
-	if g.cfg.Superseded == nil || len(edits) > maxTimedPaths {
+	newest, isKnown := g.Log.View(g.cfg.Tree)
+	if !isKnown {
 		return nil
 	}
-
-	newest, _ := g.Log.View(g.cfg.Tree)
-	isHandled := lists.SetOf(edits, func(edit manifest.Change) manifest.Path { return edit.Path })
-	for _, refused := range copies {
-		if isHandled[refused.Path] {
-			continue
-		}
-		isHandled[refused.Path] = true
-
-		later := lists.Filter(edits, func(edit manifest.Change) bool {
-			isChange := edit.New.HasContent() && !edit.New.SameContent(newest.Manifest.Entry(edit.Path))
-			return isChange && g.isWrittenAfter(edit, refused.Commit)
-		})
-		if g.cfg.Superseded(ctx, manifest.Change{Path: refused.Path, New: refused.Entry}, later) {
-			g.cfg.Logger.Info("proposing to delete a refused copy, because an edit has another version", "tree", g.cfg.Tree, "path", refused.Path)
-			removals = append(removals, manifest.Change{Path: refused.Path, Expect: refused.Commit.Revision})
-		}
-	}
-	return removals
+	return takeback.Refusals(g.cfg.SaidByOthers(), newest.Manifest)
 }
 
-// WithholdsChangeOf reports whether a refused copy has replaced a file before some time, in Unix nanoseconds, and the rollout
-// keeps that from this node. A person who writes the file again then wants its version back.
-func (g *Gate) WithholdsChangeOf(p manifest.Path, before int64) bool {
+// wasCopiedBefore reports whether a refused file was copied on another node before some time, in Unix nanoseconds.
+func (g *Gate) wasCopiedBefore(r takeback.Refusal, at int64) bool {
+	commits, isWhole := g.Log.Since(g.cfg.Tree, r.File.Revision-1)
+	if !isWhole || len(commits) == 0 {
+		return false
+	}
+	return commits[0].ID.Node != g.cfg.Self && r.WasCopiedBefore(commits[0], at)
+}
+
+// IsRefusedCopy implements loop.Config.IsRefusedCopy.
+func (g *Gate) IsRefusedCopy(p manifest.Path, rev manifest.Revision, before int64) bool {
+	return slices.ContainsFunc(g.refusals(), func(r takeback.Refusal) bool {
+		return r.Path == p && r.File.Revision == rev && g.wasCopiedBefore(r, before)
+	})
+}
+
+// WithholdsChangeOf implements loop.Config.IsChangeWithheld.
+func (g *Gate) WithholdsChangeOf(p manifest.Path, before int64, evenIfGood bool) bool {
 	if g.cfg.Follower == nil {
 		return false
 	}
@@ -62,8 +52,52 @@ func (g *Gate) WithholdsChangeOf(p manifest.Path, before int64) bool {
 	ahead := g.copiesAhead()
 	g.mu.Unlock()
 
-	_, isChanged := takeback.PendingOf(ahead).AuthorOf(p)
-	return isChanged && slices.ContainsFunc(g.refusedCopies(ahead), func(refused takeback.RefusedCopy) bool {
-		return refused.Earlier == p && refused.Commit.Time < before
+	change, isChanged := takeback.PendingOf(ahead).AuthorOf(p)
+	if !isChanged || change.Time >= before {
+		return false
+	}
+	return evenIfGood || slices.ContainsFunc(g.refusals(), func(r takeback.Refusal) bool {
+		return (r.Path == p || r.Earlier == p) && g.wasCopiedBefore(r, before)
+	})
+}
+
+// removalsOfCorrected deletes the refused copies of which some edits have a later version under another name.
+func (g *Gate) removalsOfCorrected(ctx context.Context, edits []manifest.Change) (removals []manifest.Change) {
+	if g.cfg.Superseded == nil || len(edits) > maxTimedPaths {
+		return nil
+	}
+
+	isHandled := lists.SetOf(edits, func(edit manifest.Change) manifest.Path { return edit.Path })
+	for _, r := range g.refusals() {
+		if isHandled[r.Path] {
+			continue
+		}
+		isHandled[r.Path] = true
+
+		if g.cfg.Superseded(ctx, manifest.Change{Path: r.Path, New: r.File.Entry}, g.writtenWithout(r, edits)) {
+			g.cfg.Logger.Info("proposing to delete a refused copy, because an edit has another version", "tree", g.cfg.Tree, "path", r.Path)
+			removals = append(removals, manifest.Change{Path: r.Path, Expect: r.File.Revision})
+		}
+	}
+	return removals
+}
+
+// writtenWithout returns the edits with new content that were written after a refused copy, and before it was on this disk.
+// A person who has seen the copy and has left it there keeps it.
+func (g *Gate) writtenWithout(r takeback.Refusal, edits []manifest.Change) []manifest.Change {
+	newest, _ := g.Log.View(g.cfg.Tree)
+	given, isGiven := g.View(g.cfg.Tree)
+	mayBeOnDisk := isGiven && !given.Manifest.Entry(r.Path).Absent()
+	_, arrived := g.writtenIn([]manifest.Change{{Path: r.Path}})
+
+	return lists.Filter(edits, func(edit manifest.Change) bool {
+		isNew := edit.New.HasContent() && !edit.New.SameContent(newest.Manifest.Entry(edit.Path))
+		if !isNew || edit.Path.Dir() != r.Path.Dir() {
+			return false
+		}
+
+		_, written := g.writtenIn([]manifest.Change{edit})
+		hasSeenCopy := mayBeOnDisk && !arrived.After(written)
+		return !written.IsZero() && !hasSeenCopy && g.wasCopiedBefore(r, written.UnixNano())
 	})
 }

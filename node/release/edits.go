@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -65,7 +66,9 @@ func (g *Gate) untried(ctx context.Context, edits []manifest.Change) (planner.Wa
 
 // Propose implements Log. It waits until the planner admits the edits.
 func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error) {
-	c.Changes = g.joinCopies(ctx, g.overtaking(c.Changes))
+	removals := g.removalsOfCorrected(ctx, c.Changes)
+	c.Changes = slices.Concat(g.joinCopies(ctx, g.overtaking(c.Changes)), removals)
+
 	t, offer := &g.facts, g.offer(ctx, c.Changes)
 	g.driver.update(func() { g.planner().Offer(t, offer) })
 	defer g.driver.update(func() { t.Withdraw(offer) })

@@ -76,8 +76,8 @@ type Config struct {
 	// Join commits that this node may take all revisions of a rollout, unless that has changed. It may be nil.
 	Join   func(context.Context, manifest.Rollout) error
 	Logger *slog.Logger
-	// OutagesOfOthers returns the last reported outages of the other gateways of the tree. It may be nil.
-	OutagesOfOthers func() []artifact.Outage
+	// SaidByOthers returns what the other gateways of the tree have last said about their files. It may be nil.
+	SaidByOthers func() []artifact.Summary
 	// Superseded reports whether one of some later files is a version of a file's application that cannot run beside it. It may be nil.
 	Superseded func(ctx context.Context, file manifest.Change, later []manifest.Change) bool
 	// Shared is the same for all Gates of a node, which keep the driver of each gateway in it. It may be nil.

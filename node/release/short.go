@@ -2,7 +2,6 @@ package release
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/edits/rules"
@@ -105,8 +104,6 @@ func (g *Gate) joinCopies(ctx context.Context, edits []manifest.Change) []manife
 		return edits
 	}
 
-	refused := g.refusedCopies(ahead)
-	removals := g.removalsOfSuperseded(ctx, edits, refused)
 	if err := g.cfg.Join(ctx, *r); err != nil {
 		g.cfg.Logger.Debug("edits cannot join a rollout yet", "tree", g.cfg.Tree, "err", err)
 		return edits
@@ -118,10 +115,11 @@ func (g *Gate) joinCopies(ctx context.Context, edits []manifest.Change) []manife
 		return edits
 	}
 
+	refusals := g.refusals()
 	for _, c := range ahead {
-		edits = g.rebasedIfNewer(edits, c, refused)
+		edits = g.rebasedIfNewer(edits, c, refusals)
 	}
-	return slices.Concat(edits, removals)
+	return edits
 }
 
 func (g *Gate) isWrittenAfter(edit manifest.Change, c manifest.Commit) bool {
@@ -130,13 +128,13 @@ func (g *Gate) isWrittenAfter(edit manifest.Change, c manifest.Commit) bool {
 }
 
 // rebasedIfNewer returns the edits so that each one that was written after a commit replaces that commit's version of its path.
-func (g *Gate) rebasedIfNewer(edits []manifest.Change, c manifest.Commit, refused []takeback.RefusedCopy) []manifest.Change {
+func (g *Gate) rebasedIfNewer(edits []manifest.Change, c manifest.Commit, refusals []takeback.Refusal) []manifest.Change {
 	rebased := takeback.Rebased(edits, c)
 	for i, edit := range edits {
 		if rebased[i].Expect == edit.Expect {
 			continue
 		}
-		if takeback.WouldUndoGoodCopy(edit, c, refused) || !g.isWrittenAfter(edit, c) {
+		if takeback.WouldUndoGoodCopy(edit, c, refusals) || !g.isWrittenAfter(edit, c) {
 			rebased[i] = edit
 		}
 	}

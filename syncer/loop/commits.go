@@ -116,7 +116,8 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	w.liveNews = w.liveNews || live
 	rev := pathRevision{
 		entry: ch.New, revision: c.Revision, old: ch.Old.Revision,
-		from: c.Origin.Mount(), self: c.ID.Node == l.cfg.Self, back: c.TakesBack, untracks: c.Origin == manifest.UntrackOrigin(),
+		from: c.Origin.Mount(), self: c.ID.Node == l.cfg.Self, back: takeback.FirstTakenBack(c),
+		untracks: c.Origin == manifest.UntrackOrigin(),
 	}
 	rev.setAside = c.TakesBack != 0 && takeback.IsSetAside(c.Message)
 	rev.repeats = rev.self && takeback.IsRepetition(c) && !l.progress.afterPowerLoss // the disk may have a part of it then

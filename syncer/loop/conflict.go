@@ -34,6 +34,25 @@ func (f *pathFacts) conflictDelay(w *work, now time.Time, settle time.Duration) 
 	return settle - age
 }
 
+// correctsRefusedCopy reports whether the disk's file was written after the committed one, which is a copy that a gateway refuses.
+// In one shared directory it would have replaced that copy. A conflict would put the faulty file in its place.
+func (l *Loop) correctsRefusedCopy(w *work, f *pathFacts) bool {
+	isOrdinaryEdit := f.note.Guard == "" && f.ruling == 0 && f.pathEdits == manifest.EditsOffered && l.root.phase == member
+	areFiles := f.disk.Kind == manifest.File && f.committed.Entry.Kind == manifest.File
+	if l.cfg.IsRefusedCopy == nil || !isOrdinaryEdit || !areFiles || l.location.sharedAt(w.path) {
+		return false
+	}
+	if l.progress.afterPowerLoss && !w.evidence.here { // it may be what is left of that copy
+		return false
+	}
+
+	written := f.stamp.CTime
+	if !w.evidence.here { // a restored backup has a new ctime
+		written = min(f.stamp.MTime, f.stamp.CTime)
+	}
+	return l.cfg.IsRefusedCopy(w.path, f.committed.Revision, written)
+}
+
 // Placed returns the entry that the path has after the step.
 func (s Step) Placed() manifest.Entry {
 	if s.Merged != nil {

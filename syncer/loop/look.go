@@ -264,7 +264,7 @@ func (l *Loop) looked(ev Looked) {
 // during the look, so the result is not older than the ancestor.
 func (l *Loop) takeObservation(w *work, obs Observation) {
 	if obs.Result != Gone {
-		w.missingSince, w.seenPresent = time.Time{}, true // also if the file changed during the look
+		w.foundPresent() // also if the file changed during the look
 	}
 	l.open.looked(obs, l.view.Manifest, l.now)
 	switch {
@@ -344,6 +344,13 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 	if !unchanged && (obs.Result == Gone || !obs.Entry.IsDir()) {
 		l.hintBelow(w)
 	}
+}
+
+// foundPresent ends the absence of a file.
+func (w *work) foundPresent() {
+	w.isBack = w.isBack || !w.missingSince.IsZero()
+	w.missingSince = time.Time{}
+	w.seenPresent = true
 }
 
 // absenceConfirmed reports whether a missing file may be treated as deleted. Two

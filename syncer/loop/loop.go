@@ -51,9 +51,13 @@ type Config struct {
 	OtherVersion func(manifest.Path, manifest.Entry) Guard
 	// LostLock returns the name of a lock if an edit of the path may come from a command that has lost it, or "". It may be nil.
 	LostLock func(tree string, p manifest.Path, committed manifest.Node) string
-	// IsChangeWithheld reports whether a faulty change from before some time, in Unix nanoseconds, has replaced a file of the view.
-	// A program that writes that file again then makes an edit, even with the same content. It may be nil.
-	IsChangeWithheld func(p manifest.Path, before int64) bool
+	// IsChangeWithheld reports whether a change from before some time, in Unix nanoseconds, has replaced a file of the view.
+	// Unless evenIfGood is set, only a faulty one counts. A program that writes that file again then makes an edit,
+	// even with the same content. It may be nil.
+	IsChangeWithheld func(p manifest.Path, before int64, evenIfGood bool) bool
+	// IsRefusedCopy reports whether a revision of a file is another node's copy from before some time, and a gateway has refused it.
+	// A later edit of that file then loses no conflict against it. It may be nil.
+	IsRefusedCopy func(p manifest.Path, rev manifest.Revision, before int64) bool
 	// LocalTarget returns where a link into another tree leads on this node, or why it cannot be written. It may be nil.
 	LocalTarget func(manifest.Entry) (string, error)
 	// Order is how the gateway wants files to come and go.

@@ -20,7 +20,7 @@ func TestOnlyALaterWriteOverwritesAWithheldChange(t *testing.T) {
 		"a copy before the change":  {Stamp{Ino: 1, MTime: 99, CTime: 99}, true, false},
 		"no write":                  {agreed, false, false},
 	} {
-		l := &Loop{cfg: Config{IsChangeWithheld: func(_ manifest.Path, before int64) bool { return changedAt < before }}}
+		l := &Loop{cfg: Config{IsChangeWithheld: func(_ manifest.Path, before int64, _ bool) bool { return changedAt < before }}}
 		w := &work{path: "shop.car", obs: &Observation{Result: Seen}, written: c.hasWriteEvent}
 		w.evidence.here = true
 		s := sides{disk: manifest.Entry{Kind: manifest.File}, stamp: c.stamp, ancestor: Ancestor{Stamp: agreed}}

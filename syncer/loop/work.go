@@ -17,6 +17,7 @@ type work struct {
 
 	// Of the last look.
 	seenPresent  bool         // a look found the file, so an older held deletion proves nothing about how long it is missing
+	isBack       bool         // a look has found the file after it was missing
 	inGap        bool         // a scan has asked for it at the end of a watchGap
 	lookMark     uint32       // the loop's newest mark when the look began
 	obs          *Observation // &unseen if there was no look

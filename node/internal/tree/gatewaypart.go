@@ -91,7 +91,7 @@ func (p *parts) release(t config.Tree, hookPath string, ignore *manifest.Ignore,
 	cfg.Superseded = func(ctx context.Context, file manifest.Change, later []manifest.Change) bool {
 		return p.isSuperseded(ctx, t, file, later)
 	}
-	cfg.OutagesOfOthers = p.outagesOfOthers
+	cfg.SaidByOthers = p.saidByOthers
 	if visible, ok := kinds.Named(t.Preset).(kind.Visible); ok {
 		dirs := lists.Without([]string{t.Link, path, t.Path}, []string{""})
 		cfg.IsProcess = func(args []string) bool { return visible.IsProcessOf(args, dirs) }
@@ -114,6 +114,7 @@ func (p *parts) shortScope() string {
 func (p *parts) connectGateway(settings *syncer.Config, released *release.Gate) {
 	settings.GatewayStopped = released.GatewayStopped
 	settings.Loop.IsChangeWithheld = released.WithholdsChangeOf
+	settings.Loop.IsRefusedCopy = released.IsRefusedCopy
 	if released.HasHooks() {
 		p.connectPair(settings, released)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
@@ -14,12 +15,9 @@ import (
 
 // This file tells the gate which copies the other gateways have refused, and which files are versions of one application.
 
-// outagesOfOthers implements release.Config.OutagesOfOthers.
-func (p *parts) outagesOfOthers() (outages []artifact.Outage) {
-	for _, peer := range p.others(p.name) {
-		outages = append(outages, peer.Said.Outages...)
-	}
-	return outages
+// saidByOthers implements release.Config.SaidByOthers.
+func (p *parts) saidByOthers() []artifact.Summary {
+	return lists.Map(p.others(p.name), func(peer artifact.Peer) artifact.Summary { return peer.Said })
 }
 
 // isSuperseded implements release.Config.Superseded. A file that cannot be read is no version of anything.
