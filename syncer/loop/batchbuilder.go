@@ -262,7 +262,7 @@ func (bb *batchBuilder) change(w *work) manifest.Change {
 	c := manifest.Change{Path: w.path, Expect: s.committed.Revision, New: s.disk}
 	if s.disk.Absent() {
 		c.MissingSince = netEffect{bb.l}.went(w.path).UnixNano()
-	} else if w.isBack {
+	} else if w.proposal.isBack {
 		c.MissingSince = w.obs.since
 	}
 	return c

@@ -348,7 +348,7 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 
 // foundPresent ends the absence of a file.
 func (w *work) foundPresent() {
-	w.isBack = w.isBack || !w.missingSince.IsZero()
+	w.proposal.isBack = w.proposal.isBack || !w.missingSince.IsZero()
 	w.missingSince = time.Time{}
 	w.seenPresent = true
 }

@@ -17,7 +17,6 @@ type work struct {
 
 	// Of the last look.
 	seenPresent  bool         // a look found the file, so an older held deletion proves nothing about how long it is missing
-	isBack       bool         // a look has found the file after it was missing
 	inGap        bool         // a scan has asked for it at the end of a watchGap
 	lookMark     uint32       // the loop's newest mark when the look began
 	obs          *Observation // &unseen if there was no look
@@ -61,6 +60,7 @@ type proposal struct {
 	sinceEvent bool              // it was made after the last file event
 	asParent   bool              // a path below it is to be proposed, and needs it as a directory
 	urgent     bool              // a command waits for it, so its name does not delay it
+	isBack     bool              // a look has found the file after it was missing (rewrites.go)
 	answered   bool              // its result is known; the view has yet to reach awaits
 	failed     bool              // there was no quorum, or not enough receipts
 	fails      uint8             // how often in a row, at most 100
