@@ -20,8 +20,7 @@ func (a *applications) report(dir string, revisionOf func(manifest.Path, *applic
 	r.Running = map[manifest.Path]string{}
 	for _, p := range slices.Sorted(maps.Keys(a.WARs)) {
 		app := a.WARs[p]
-		it := app.item(dir, p)
-		it.Revision = revisionOf(p, app)
+		it := app.item(dir, p, revisionOf(p, app))
 		r.Add(it)
 
 		if app.State == artifact.Runs {
@@ -50,8 +49,8 @@ func (a *applications) report(dir string, revisionOf func(manifest.Path, *applic
 	return r
 }
 
-func (app *application) item(dir string, p manifest.Path) artifact.Item {
-	it := artifact.Item{Path: string(p), State: app.State}
+func (app *application) item(dir string, p manifest.Path, rev manifest.Revision) artifact.Item {
+	it := artifact.Item{Path: string(p), State: app.State, Revision: rev}
 	switch app.State {
 	case artifact.Pending:
 		it.Why = "the gateway has yet to load it"
@@ -67,7 +66,7 @@ func (app *application) item(dir string, p manifest.Path) artifact.Item {
 
 // explainRefusal completes an item. war and folder are paths on this machine.
 func (app *application) explainRefusal(it *artifact.Item, war, folder string) {
-	const correctAdvice = "Tomcat's logs have the cause. Correct the file or revert the change."
+	correctAdvice := "Tomcat's logs have the cause. Correct the file or " + artifact.UndoAdvice(it.Revision == 0) + "."
 	removeFolder := "`rm -rf " + text.Quote(folder) + "`"
 
 	switch app.Fault {

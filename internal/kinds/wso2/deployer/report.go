@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/base/remedy"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -197,7 +196,7 @@ func (l *Ledger) itemOf(p manifest.Path, f *file, committed func(manifest.Path) 
 		isUnseen := r.Restored && r.Digest == "" // the gateway has written the file back before the node has read it
 		ranCommitted := r.Ran != "" && r.Ran == c.Digest
 		isLocalEdit := !isOfCommitted && (!isUnseen || ranCommitted)
-		it.Why, it.Advice = f.consequences(undoAdvice(isLocalEdit))
+		it.Why, it.Advice = f.consequences(artifact.UndoAdvice(isLocalEdit))
 		l.nameServedVersion(&it, p, f)
 	case f.isRunning() && f.Record == recordStuck:
 		it.State, it.Advice = artifact.Stuck, restartAdvice
@@ -263,14 +262,6 @@ func (l *Ledger) isFreshWriteBack(f *file) bool {
 }
 
 const restartAdvice = "Restart the gateways that report this, one after the other."
-
-// undoAdvice says how to get rid of a refused version. A local edit has no revision to revert.
-func undoAdvice(isLocalEdit bool) string {
-	if isLocalEdit {
-		return "discard the edit with " + remedy.At(remedy.Reporter, "gatesync restore").String()
-	}
-	return "revert the change"
-}
 
 // consequences says what a refusal means for clients, now and after a restart, and what helps.
 func (f *file) consequences(undo string) (why, advice string) {

@@ -1,0 +1,18 @@
+package tomcat
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+func TestOnlyACommittedWARCanBeReverted(t *testing.T) {
+	refused := &application{State: artifact.Refused}
+	for rev, want := range map[manifest.Revision]string{0: "gatesync restore", 7: "revert the change"} {
+		if got := refused.item("/webapps", "shop.war", rev).Advice; !strings.Contains(got, want) {
+			t.Errorf("for revision %d, the advice is %q", rev, got)
+		}
+	}
+}
