@@ -13,8 +13,12 @@ import (
 
 // Refresh implements Shared. When a directory is opened for reading, NFS asks the server
 // (close-to-open) and drops the cached names if the directory has changed.
+// It misses a second change within one tick of the server's clock, so Refresh drops the cached list in any case.
 func (r *Root) Refresh(p manifest.Path) error {
-	return r.at("refresh", p, func(int) error { return nil })
+	return r.at("refresh", p, func(fd int) error {
+		_ = unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) // this is advice, which a file system can ignore
+		return nil
+	})
 }
 
 // OpenFresh implements Shared. It drops the cached content of the file, because NFS cannot
