@@ -215,7 +215,10 @@ func (r Resync) converge(ctx context.Context, set *trees.Set, notes *pb.Summary)
 				return err
 			}
 			gateway, err = t.Release.WaitResynced(ctx, released, ran[i])
-			return err
+			if err != nil || !gateway.Stopped {
+				return err
+			}
+			return t.Release.AwaitLook(ctx) // a look removes what the gateway must not find at its start
 		})
 		switch name := t.Config.Name; {
 		case err != nil:

@@ -136,6 +136,20 @@ func TestTheFolderOfARetiredWARIsRemovedOnlyWithProof(t *testing.T) {
 	}
 }
 
+func TestEarlierLinesDoNotPostponeTheRemovalOfAFolder(t *testing.T) {
+	s := newSite(t)
+	write(t, s.base+"/logs/catalina.out", "")
+	s.pass()
+	write(t, s.base+"/logs/catalina.out", daily("INFO", "startup.HostConfig.reload", "Reloading context [/other]")+"\n")
+	s.remove("shop.war")
+	s.closePort()
+
+	s.follower.Look(artifact.Facts{Now: s.now.Add(time.Second), Changed: true, View: manifest.View{Revision: 7, Manifest: manifest.New()}})
+	if system.Exists(s.base + "/webapps/shop") {
+		t.Error("the folder has outlasted the only look of a resync")
+	}
+}
+
 func TestAFolderThatComesFromADocBaseIsNotRetired(t *testing.T) {
 	const descriptor = "/conf/Catalina/localhost/shop.xml"
 	for name, c := range map[string]struct {

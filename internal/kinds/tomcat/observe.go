@@ -37,7 +37,7 @@ func (f *follower) judgeAll(facts artifact.Facts, hasSpoken bool) {
 		s := common
 		s.deploys = f.tomcat.deploys(p)
 		if app.isGone() {
-			f.judgeDeletion(facts, p, s, isShared)
+			f.judgeDeletion(facts, p, s, isShared, hasSpoken)
 			continue
 		}
 
@@ -152,7 +152,7 @@ func (f *follower) isGone(isClosed bool) bool {
 }
 
 // judgeDeletion gives a WAR that is gone its state, or forgets it.
-func (f *follower) judgeDeletion(facts artifact.Facts, p manifest.Path, s sight, isShared bool) {
+func (f *follower) judgeDeletion(facts artifact.Facts, p manifest.Path, s sight, isShared, hasSpoken bool) {
 	app, dir := f.memory.WARs[p], folderOf(p)
 	isCommitted := facts.View.Manifest != nil && facts.View.Manifest.Entry(p).Absent()
 	if f.isRetired(dir) {
@@ -160,7 +160,8 @@ func (f *follower) judgeDeletion(facts artifact.Facts, p manifest.Path, s sight,
 	}
 
 	mayRemove := s.folder.hasTracker() && app.WasSeen && isCommitted && !isShared
-	if mayRemove && s.isStopped && !s.now.Before(app.nextAsk) && f.isGone(facts.Stopped) {
+	mayBeStopped := s.isStopped || hasSpoken // the lines may be older than the stop, and a resync has only this look
+	if mayRemove && mayBeStopped && !s.now.Before(app.nextAsk) && f.isGone(facts.Stopped) {
 		s.folder = f.remove(app, dir, s)
 	}
 
