@@ -70,7 +70,7 @@ func (f *memberFlush) isOutdated(now manifest.Revision) bool {
 // because the only voter has a quorum before any member has noticed its return. It returns why members have not done so.
 func (s *localService) flushMembers(ctx context.Context, open []*trees.Tree) (map[string]string, error) {
 	req := &pb.FlushRequest{Trees: lists.Map(open, func(t *trees.Tree) string { return t.Config.Name })}
-	others := slices.DeleteFunc(slices.Clone(s.cfg.Log.Members()), func(m cluster.Member) bool { return m.ID == s.cfg.Self || m.Witness })
+	others := s.otherGateways()
 	hearing, cancel := s.cfg.Peers.Links().WithTimeout(ctx, peers.HelloTimeout+time.Second)
 	defer cancel()
 	for _, m := range others { // this node may have just started; askMembers reports those that stay silent

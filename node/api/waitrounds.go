@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/rollout/lostedit"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
@@ -43,13 +44,14 @@ type waiter struct {
 	// These belong to the latest round.
 	settled map[string]*loop.Status // of this node's trees, when their edits were committed or held
 	answers []*memberAnswer
+	unheard []cluster.Member // at its beginning, their reports did not tell whether they send a first import
 	begunAt manifest.Revision
 	target  atomic.Uint64 // its revision
 }
 
 // rounds waits until ctx ends or the answer is final. It keeps a failure if the time does not suffice for another answer.
 func (w *waiter) rounds(asked, ctx context.Context) (*pb.WaitResponse, error) {
-	res, err := w.round(asked, ctx, manifest.Revision(w.req.GetRevision()))
+	res, err := w.roundAfterImports(asked, ctx, manifest.Revision(w.req.GetRevision()))
 	w.req.Recheck = false
 	isFinal := func() bool { return res.GetEarly() && !slices.ContainsFunc(w.answers, (*memberAnswer).hasReturned) }
 	for met := time.Now(); err == nil && !isFinal() && ctx.Err() == nil; {
@@ -58,7 +60,7 @@ func (w *waiter) rounds(asked, ctx context.Context) (*pb.WaitResponse, error) {
 			break
 		}
 		previous, failed := res, res.GetRollout() != "" || len(res.GetHeld())+len(res.GetFailed()) > 0
-		res, err = w.round(asked, ctx, next)
+		res, err = w.roundAfterImports(asked, ctx, next)
 		if failed && ctx.Err() != nil {
 			return previous, nil
 		}
