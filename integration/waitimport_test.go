@@ -58,3 +58,34 @@ func TestWaitFailsForAnEditThatTheDataDiskCannotTake(t *testing.T) {
 	n.start()
 	n.waits()
 }
+
+//test:medium
+func TestAFullDataDiskKeepsAnImportWhole(t *testing.T) {
+	t.Parallel()
+	c := emptyCluster(t)
+	first := c.add()
+	c.mountTmpfs(first.data, 64)
+	first.vars = append(first.vars, "GATESYNC_FREE_RESERVE=40MB")
+	write(t, first.tree, "api.xml", "<api/>")
+	write(t, first.tree, "large.car", noise(32<<20))
+	first.must("init", c.joinFlags(first)...)
+	first.start()
+
+	first.waitForStatus(patience, "Free some space")
+	joiner := c.join()
+	if a := first.ask("wait", "--timeout", "2m"); a.code != 1 || !strings.Contains(a.stderr, "large.car") {
+		t.Errorf("wait exits with %d: %s%s", a.code, a.stdout, a.stderr)
+	}
+	joiner.waitForStatus(patience, "first import")
+	if _, err := os.Stat(filepath.Join(joiner.tree, "api.xml")); err == nil {
+		t.Error("a part of the import is committed")
+	}
+
+	write(t, first.tree, "large.car", "small")
+	joiner.waits()
+	for _, name := range []string{"api.xml", "large.car"} {
+		if _, err := os.Stat(filepath.Join(joiner.tree, name)); err != nil {
+			t.Errorf("wait has ended without an imported file: %v", err)
+		}
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -100,6 +101,8 @@ func settleObstacle(ctx context.Context, log localLog, links *linkstate.Links, t
 		return placeObstacle(log, t)
 	case place.Cause == planner.ByRollout && disk.Changing:
 		return placeObstacle(log, t)
+	case len(st.Loop.Unstored) > 0 && t.Syncer.Importing(): // the other files wait for it
+		return &pb.Obstacle{Why: unstoredText(st.Loop), PatienceNs: int64(retryGracePeriod)}
 	case links.Transferring(): // a failed attempt is being repeated
 		return nil
 	case st.Loop.Unsent > 0 && log.Quorum() && waits.At(planner.Propose).Cause != planner.ByOtherTree:
@@ -188,3 +191,9 @@ func unfinished(ctx context.Context, t *trees.Tree) string {
 }
 
 func unsentText(why string) string { return "the edits on this node cannot be committed: " + why }
+
+// unstoredText names the first edit for whose content the disk of the data directory has no room.
+func unstoredText(st loop.Status) string {
+	first := st.Unstored[0]
+	return unsentText(fmt.Sprintf("%q: %s", first.Path, first.Why))
+}

@@ -221,8 +221,7 @@ func (w *waiter) settleStored(ctx context.Context, t *trees.Tree) (loop.Status, 
 		}
 
 		if time.Now().After(giveUpAt) || wait.For(ctx, retryInterval) != nil {
-			first := st.Unstored[0]
-			return st, errors.New(unsentText(fmt.Sprintf("%q: %s", first.Path, first.Why)))
+			return st, errors.New(unstoredText(st))
 		}
 	}
 }

@@ -247,6 +247,7 @@ func (r *Report) treeStatus(a treeAnswer) status.TreeStatus {
 	ts.Unsent, ts.UnsentWhy = st.Loop.Unsent, st.Loop.UnsentWhy
 	ts.AccountsLacking, ts.GroupsLocal = t.Syncer.Worktree().AccessTroubles()
 	ts.Failing, ts.Unreadable = len(st.Loop.Failing), st.Loop.Unreadable
+	ts.Unstored = len(st.Loop.Unstored)
 	troubles := slices.Concat(st.Loop.Failing, st.Loop.Busy)
 	for _, b := range troubles[:min(len(troubles), maxTroubles)] {
 		ts.Troubles = append(ts.Troubles, status.TroubleStatus{Path: string(b.Path), Why: b.Why})

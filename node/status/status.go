@@ -242,6 +242,8 @@ type TreeStatus struct {
 	Failing    int    `json:"failing"` // committed changes that cannot be written here; 100 means 100 or more
 	// Unreadable is the part of Busy that the daemon cannot read.
 	Unreadable int `json:"unreadable,omitempty"`
+	// Unstored is the part of Unreadable for whose content the disk of the data directory has no room.
+	Unstored int `json:"unstored,omitempty"`
 	// Conflicts counts all saved copies. RoutineCopies counts those that are no lost edits, such as the copies of a join or a restore.
 	RoutineCopies int    `json:"routine_copies,omitempty"`
 	Pending       int    `json:"pending"` // paths on which work is under way

@@ -83,7 +83,7 @@ func (im *firstImport) allRead(works *workMap) bool {
 
 func importIsUnread(f waitFacts) (wait, bool) { return wait{}, f.firstImport.open }
 
-// offerImport proposes the import once it is read. It reports whether other batches must wait.
+// offerImport proposes the import once it is read and stored. It reports whether other batches must wait.
 func (l *Loop) offerImport() bool {
 	im, q := &l.firstImport, &l.proposals
 	if im.open && im.paths == nil {
@@ -101,7 +101,7 @@ func (l *Loop) offerImport() bool {
 		im.followBatches(l.cfg, l.view, l.works)
 		return false
 	}
-	if !q.laneFree(l.view.Revision) || !im.allRead(l.works) {
+	if !q.laneFree(l.view.Revision) || l.works.lacksRoom() || !im.allRead(l.works) {
 		return true
 	}
 	im.open = false
@@ -115,6 +115,7 @@ func (im *firstImport) followBatches(cfg Config, view manifest.View, works *work
 	switch {
 	case view.Revision == 0:
 		im.copied = cfg.WholeImport
+	case works.lacksRoom():
 	case (im.large || im.copied) && works.allStuck() && (view.Manifest.Len() == 0 || view.Manifest.Leaves() > 0):
 		im.large, im.copied, im.held = false, false, false
 	}

@@ -1,7 +1,7 @@
 package loop
 
 // Importing reports whether the log still lacks a part of this tree's first import, which is on its way.
-// A part that is held, or that a program keeps busy, is not on its way.
+// A part that is held, or that a program keeps busy, is not on its way. One that waits for room in the blob store is.
 func (l *Loop) Importing() bool {
 	im := &l.firstImport
 	if !im.open && !im.large && !im.copied && len(im.paths) == 0 {
@@ -16,5 +16,5 @@ func (l *Loop) Importing() bool {
 	}
 
 	awaitsFirstScan := im.open && l.root.scan != scanCurrent
-	return awaitsFirstScan || !l.works.allStuck()
+	return awaitsFirstScan || l.works.lacksRoom() || !l.works.allStuck()
 }

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -33,5 +34,50 @@ func TestImportingLastsUntilTheCommit(t *testing.T) {
 	b.loop.Handle(b.now, Hinted{Paths: []manifest.Path{"later"}})
 	if b.loop.Importing() {
 		t.Error("a later edit counts as an import")
+	}
+}
+
+// findNoRoom lets so many looks at a path fail for a full disk that no other path would wait for it.
+func (b *bulk) findNoRoom(p manifest.Path) {
+	for range 2 * stuckTries {
+		b.awaitLook()
+		b.loop.Handle(b.now, Looked{Observations: []Observation{{Path: p, Result: Unreadable, NoRoom: true, Why: "no space"}}})
+	}
+}
+
+// awaitLook lets the time pass until a failed look is repeated.
+func (b *bulk) awaitLook() {
+	b.now = b.now.Add(maxFailDelay)
+	b.loop.Handle(b.now, Tick{})
+}
+
+func TestAFullDiskCommitsNoPartOfAnImport(t *testing.T) {
+	var sizes []int
+	b := importing(&sizes)
+	b.findNoRoom("b")
+	if a := b.loop.works.get("a"); a.state == proposed || !b.loop.Importing() || len(b.loop.Status().Unstored) != 1 {
+		t.Fatalf("a part is proposed: %t; importing: %t; unstored: %v", a.state == proposed, b.loop.Importing(), b.loop.Status().Unstored)
+	}
+
+	b.awaitLook()
+	if b.run(b.looked("b")); !slices.Equal(sizes, []int{2}) || b.loop.Importing() {
+		t.Errorf("the proposals have %v files, want one with both; importing: %t", sizes, b.loop.Importing())
+	}
+}
+
+func TestAFullDiskEndsNoImportOfSeveralBatches(t *testing.T) {
+	var sizes []int
+	b := importing(&sizes)
+	b.run(b.looked("b"))
+	b.loop.firstImport.large = true
+	b.loop.Handle(b.now, Hinted{Paths: []manifest.Path{"c"}})
+	b.findNoRoom("c")
+	if !b.loop.Importing() {
+		t.Fatal("the import has ended without a file")
+	}
+
+	b.awaitLook()
+	if b.run(b.looked("c")); b.loop.Importing() {
+		t.Error("it goes on after the commit")
 	}
 }

@@ -18,6 +18,7 @@ type tally struct {
 	again      int                       // works that will be looked at again
 	stuck      int                       // works that nothing waits for
 	delayed    int                       // those of them that have a temporary name and wait
+	unstored   int                       // works for whose content the blob store has no room
 	pending    map[manifest.Revision]int // works that have yet to follow this revision
 	awaited    map[uint32]int            // works that an operator waits for, by the mark since which
 	unsent     pathQueue                 // local edits that could not be committed so far
@@ -32,7 +33,7 @@ type count struct {
 	since                                             uint32            // work.unsettledSince
 	activity                                          activity
 	due, again, stuck, awaited, unsent, busy, failing bool
-	inUse, delayed                                    bool
+	inUse, delayed, unstored                          bool
 }
 
 // activity tells an operator what a work is about.
@@ -62,7 +63,7 @@ func (w *work) count() count {
 		due:     w.state == looking || w.state == lookDue && !stuck,
 		awaited: !stuck || w.proposal.failed, unsent: w.proposal.failed,
 		busy:    (stuck || w.trouble.rechecks > 0 || w.trouble.awaits != awaitsNobody) && w.trouble.why != "",
-		failing: w.trouble.failing != "", delayed: w.delayed(),
+		failing: w.trouble.failing != "", delayed: w.delayed(), unstored: w.trouble.readFault == cannotStore,
 	}
 	switch {
 	case w.state == lookDue, w.state == looking, w.seen():
@@ -116,7 +117,7 @@ func (t *tally) add(c count, n int) {
 	for _, counts := range []struct {
 		it  bool
 		sum *int
-	}{{c.due, &t.due}, {c.again, &t.again}, {c.stuck, &t.stuck}, {c.delayed, &t.delayed}} {
+	}{{c.due, &t.due}, {c.again, &t.again}, {c.stuck, &t.stuck}, {c.delayed, &t.delayed}, {c.unstored, &t.unstored}} {
 		if counts.it {
 			*counts.sum += n
 		}
@@ -176,7 +177,7 @@ func (l *Loop) Miscounted() (wrong string) {
 	}
 	t := l.works.tally
 	if wrong == "" && (t.activities != sum.activities || t.due != sum.due || t.again != sum.again || t.stuck != sum.stuck ||
-		!maps.Equal(t.pending, sum.pending) || !maps.Equal(t.awaited, sum.awaited)) {
+		t.unstored != sum.unstored || !maps.Equal(t.pending, sum.pending) || !maps.Equal(t.awaited, sum.awaited)) {
 		wrong = fmt.Sprintf("the tally is %+v and should be %+v", t, sum)
 	}
 	if kept := l.noteSum(); len(l.notes.byPath)+len(kept.notes)+len(kept.localLinks) == 0 {

@@ -139,6 +139,9 @@ func (d *diagnoser) unreplicated(t status.TreeStatus) (out []Finding) {
 			Detail: listPaths(t.Troubles, n, true), Command: RunDoctor,
 		}
 		switch {
+		case t.Unstored > 0:
+			f.Command = ""
+			f.Advice = "Free some space on the disk of the data directory, or lower free_reserve in gatesync.yaml. The daemon keeps trying."
 		case t.Failing > 0:
 		case t.Unreadable > 0:
 			f.Code, f.Severity, f.Command = PathsUnreadable, Warning, ""
