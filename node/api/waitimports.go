@@ -25,7 +25,7 @@ func (w *waiter) roundAfterImports(asked, ctx context.Context, rev manifest.Revi
 	for {
 		w.unheard = nil
 		res, err := w.round(asked, ctx, rev)
-		if err != nil || len(res.GetLate()) > 0 {
+		if err != nil || len(res.GetLate()) > 0 || res.GetRollout() != "" { // a round at a later revision would miss a take-back
 			return res, err
 		}
 

@@ -41,6 +41,19 @@ func (*youngLog) Watch() (<-chan struct{}, func())  { return nil, func() {} }
 func (l *youngLog) Leader() (cluster.NodeID, bool)  { return l.leader, true }
 func (l *youngLog) Revision() manifest.Revision     { return manifest.Revision(l.revision.Load()) }
 
+// takenBackLog is a youngLog in which a rollout takes revision 1 back while a wait asks for it.
+type takenBackLog struct{ *youngLog }
+
+func (takenBackLog) Trees() []machine.TreeInfo { return []machine.TreeInfo{{Name: "server"}} }
+
+func (l takenBackLog) Since(_ string, after manifest.Revision) ([]manifest.Commit, bool) {
+	if after != 1 {
+		return nil, true
+	}
+	l.revision.Store(2)
+	return []manifest.Commit{{Revision: 2, TakesBack: 1}}, true
+}
+
 type failingDialer struct{}
 
 func (failingDialer) Dial(context.Context, cluster.NodeID) (*grpc.ClientConn, error) {
@@ -125,4 +138,19 @@ func TestWaitOnAJoinerGoesByEvidenceOfTheImport(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestALateReportHidesNoTakeBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := joinerOf(t, founder{reports: time.Second, commits: time.Hour, dies: time.Hour})
+		log := takenBackLog{s.cfg.Log.(*youngLog)}
+		log.revision.Store(1)
+		s.cfg.Log = log
+
+		w := &waiter{localService: s, req: &pb.WaitRequest{}, trials: map[string]manifest.Rollout{}}
+		res, err := w.roundAfterImports(t.Context(), t.Context(), 0)
+		if err != nil || res.GetRolloutOutcome().GetTakenBackBy() != 2 {
+			t.Errorf("the answer is %v, and the error is %v", res, err)
+		}
+	})
 }
