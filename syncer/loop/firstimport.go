@@ -101,7 +101,9 @@ func (l *Loop) offerImport() bool {
 		im.followBatches(l.cfg, l.view, l.works)
 		return false
 	}
-	if !q.laneFree(l.view.Revision) || l.works.lacksRoom() || !im.allRead(l.works) {
+
+	awaitsRoom := l.view.Manifest.Len() == 0 && l.works.lacksRoom() // a tree that has files must keep taking edits
+	if !q.laneFree(l.view.Revision) || awaitsRoom || !im.allRead(l.works) {
 		return true
 	}
 	im.open = false

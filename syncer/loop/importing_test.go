@@ -81,3 +81,18 @@ func TestAFullDiskEndsNoImportOfSeveralBatches(t *testing.T) {
 		t.Error("it goes on after the commit")
 	}
 }
+
+func TestAFullDiskStopsNoOtherEditOfATreeWithFiles(t *testing.T) {
+	var sizes []int
+	b := importing(&sizes)
+	b.run(b.looked("b"))
+	b.loop.Handle(b.now, Hinted{Paths: []manifest.Path{"c"}})
+	b.findNoRoom("c")
+
+	b.loop.firstImport.paths.add("held") // as after a restart, if the check has refused a part of the import
+	b.loop.firstImport.resume()
+	b.loop.Handle(b.now, Hinted{Paths: []manifest.Path{"d"}})
+	if b.run(b.looked("d")); !slices.Equal(sizes, []int{2, 1}) {
+		t.Errorf("the proposals have %v files, want the import and then the edit", sizes)
+	}
+}
