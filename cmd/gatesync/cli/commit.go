@@ -141,7 +141,8 @@ func (e editCommand) report(ctx context.Context, res client.Result) error {
 	if err != nil {
 		return e.failed(res, err)
 	}
-	if err := e.daemon.RequireUnchanged(ctx, e.edit, res); err != nil {
+	outcome := at.Err(rev, e.how)
+	if err := e.daemon.RequireUnchanged(ctx, e.edit, res, outcome); err != nil {
 		return e.failed(res, err)
 	}
 
@@ -150,7 +151,7 @@ func (e editCommand) report(ctx context.Context, res client.Result) error {
 	e.app.showReplication(at)
 	e.app.showUntested(at.Untested())
 	fmt.Fprint(e.app.textOut(), client.Remarks(at.Artifacts()))
-	return errors.Join(e.print(res.Revision, res.Changes, at), silentIfHeld(at.Err(rev, e.how)))
+	return errors.Join(e.print(res.Revision, res.Changes, at), silentIfHeld(outcome))
 }
 
 // showUndo prints the command that undoes a revision. After a rollout there are two, because the undo may take turns too.

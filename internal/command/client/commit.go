@@ -119,8 +119,12 @@ func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, er
 
 // RequireUnchanged returns an error if an edit that has found nothing to change would change something now.
 // Its files may have been on trial, as when a pipeline repeats an interrupted command.
-func (c Client) RequireUnchanged(ctx context.Context, e Edit, res Result) error {
+// outcome is the result of Replication.Err.
+func (c Client) RequireUnchanged(ctx context.Context, e Edit, res Result, outcome error) error {
 	if res.Revision != 0 || e.plan == nil { // a deployment has no plan, and awaits its content
+		return nil
+	}
+	if outcome != nil && !errors.Is(outcome, ErrHeld) { // that failure names the cause
 		return nil
 	}
 

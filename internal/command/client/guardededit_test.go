@@ -32,6 +32,17 @@ func TestGuardedEditChecksEachPlan(t *testing.T) {
 	}
 }
 
+func TestAFailedWaitKeepsItsCause(t *testing.T) {
+	c := Client{LocalClient: noStatus{}}
+	e := Edit{plan: func(context.Context) ([]manifest.Committed, error) { return nil, nil }}
+	for outcome, wantsCheck := range map[error]bool{nil: true, ErrHeld: true, errors.New("the gateway has refused it"): false} {
+		err := c.RequireUnchanged(t.Context(), e, Result{}, outcome)
+		if hasAskedDaemon := err != nil; hasAskedDaemon != wantsCheck {
+			t.Errorf("after the outcome %v, the error is %v", outcome, err)
+		}
+	}
+}
+
 // noStatus is a daemon whose status fails, so that Commit does not wait for local edits.
 type noStatus struct{ pb.LocalClient }
 
