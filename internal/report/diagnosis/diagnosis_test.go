@@ -194,7 +194,7 @@ func treeScenarios() []scenario {
 		{"read-only", tree(func(t *status.TreeStatus) { t.Held, t.Edited, t.EditedPaths = 1, 1, paths }), []Code{EditsReadOnly}, "", "guard"},
 		{"failing", tree(func(t *status.TreeStatus) { t.Failing, t.Busy, t.Troubles = 2, 1, paths }), []Code{PathsFailing}, "and 2 more", ""},
 		{"no room for an edit", tree(func(t *status.TreeStatus) { t.Unstored, t.Unreadable, t.Busy, t.Troubles = 1, 1, 1, paths }),
-			[]Code{PathsFailing}, "Free some space", ""},
+			[]Code{PathsFailing}, "free_reserve in gatesync.yaml, and restart", ""},
 		{"unreadable", tree(func(t *status.TreeStatus) { t.Unreadable, t.Busy, t.Troubles = 1, 1, paths }), []Code{PathsUnreadable}, "read", ""},
 		{"open", tree(func(t *status.TreeStatus) { t.KeptOpen = paths }), []Code{PathsOpen}, `a\x1b.xml`, ""},
 		{

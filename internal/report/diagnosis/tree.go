@@ -141,7 +141,7 @@ func (d *diagnoser) unreplicated(t status.TreeStatus) (out []Finding) {
 		switch {
 		case t.Unstored > 0:
 			f.Command = ""
-			f.Advice = "Free some space on the disk of the data directory, or lower free_reserve in gatesync.yaml. The daemon keeps trying."
+			f.Advice = "Free some space on the disk of the data directory. Or lower free_reserve in gatesync.yaml, and restart the daemon."
 		case t.Failing > 0:
 		case t.Unreadable > 0:
 			f.Code, f.Severity, f.Command = PathsUnreadable, Warning, ""
