@@ -17,7 +17,7 @@ import (
 const (
 	// conditionInterval is how often a command asks about a gateway that is on its way.
 	conditionInterval = 250 * time.Millisecond
-	// freshLookAge is the age up to which a look needs no repetition.
+	// freshLookAge is the age up to which a look for one asker also serves the next one. It limits the connections to the gateway.
 	freshLookAge = 250 * time.Millisecond
 )
 
@@ -76,7 +76,8 @@ func (g *Gate) Absence(anotherServes bool) string { return g.gatewayFacts().Abse
 // LookAtGateway waits until the gate knows how the gateway is now, or until ctx ends.
 func (g *Gate) LookAtGateway(ctx context.Context) { g.awaitWatch(ctx, freshLookAge) }
 
-// awaitWatch waits for a look at the gateway that is at most of some age.
+// awaitWatch waits for a new look at the gateway, unless another caller has got one that is at most of some age.
+// A periodic look does not count, so that a balancer learns of a stop as early as by a check of the port.
 func (g *Gate) awaitWatch(ctx context.Context, maxAge time.Duration) {
 	main := g.mainGate()
 	if main == nil {
@@ -85,7 +86,7 @@ func (g *Gate) awaitWatch(ctx context.Context, maxAge time.Duration) {
 
 	w := &main.watching
 	main.mu.Lock()
-	isFresh := time.Since(w.watch.Last().At) < maxAge
+	isFresh := time.Since(w.askedLookAt) < maxAge
 	begun, running := w.looks, main.ctx
 	main.mu.Unlock()
 	if isFresh || running == nil {
@@ -97,6 +98,10 @@ func (g *Gate) awaitWatch(ctx context.Context, maxAge time.Duration) {
 	defer context.AfterFunc(running, cancel)()
 	w.wake.Send()
 	_ = main.until(ctx, func(*planner.Planner) bool { return w.endedLooks > begun }) // then the last look counts
+
+	main.mu.Lock()
+	defer main.mu.Unlock()
+	w.askedLookAt = w.watch.Last().At
 }
 
 // doubtHealth has health run again, if that is one request. A gateway that is shutting down still has its process and its port,

@@ -32,10 +32,11 @@ type watching struct {
 	wake wait.Signal
 
 	// The gate's lock protects these.
-	watch      serving.Watch
-	looks      int           // counts those that have begun
-	endedLooks int           // counts those that have ended
-	startFiles planner.Files // what a gateway that polls must have loaded before it serves again
+	watch       serving.Watch
+	looks       int           // counts those that have begun
+	endedLooks  int           // counts those that have ended
+	askedLookAt time.Time     // of the last look for which somebody has waited
+	startFiles  planner.Files // what a gateway that polls must have loaded before it serves again
 
 	// These belong to the goroutine.
 	hasListened    bool // the port of the health hook was open once
