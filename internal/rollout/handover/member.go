@@ -32,6 +32,7 @@ type Member struct {
 	Starting  bool // its gateway is starting, and will take requests
 	Failing   bool // its gateway fails the health check
 	HasOutage bool // its gateway has lost a service to a refused file
+	IsLoading bool // its gateway has yet to find a file that is on its disk
 	Held      bool // its tree takes no revision until a person acts
 	// DoneWith is the newest revision that its gateway has confirmed or refused, or has had its time for.
 	DoneWith manifest.Revision
@@ -66,6 +67,7 @@ func MemberOf(balancer *pb.BalancerState, tree *pb.TreeState) Member {
 	}
 	for _, it := range said.GetItems() {
 		if artifact.State(it.GetState()) == artifact.Pending && it.GetRevision() > 0 {
+			m.IsLoading = true
 			m.DoneWith = min(m.DoneWith, manifest.Revision(it.GetRevision()-1))
 		}
 	}
@@ -99,13 +101,15 @@ func (m Member) isBalanced() bool {
 	return m.Alive && m.Polls && !m.Stopped && !m.Starting && (m.Standing.IsReady() || m.Standing.IsOut())
 }
 
-// isRestarting reports whether the gateway may stand in soon, because it or its daemon is being restarted.
-func (m Member) isRestarting() bool {
-	return m.takesTurns() && (!m.Alive || m.Standing == turn.Arriving || m.Starting)
+// mayStandInSoon reports whether the gateway is away only until the end of a restart, or until its next poll.
+func (m Member) mayStandInSoon() bool {
+	isRestarting := !m.Alive || m.Standing == turn.Arriving || m.Starting
+	awaitsPoll := m.Standing == turn.Absent && m.IsLoading && !m.Failing
+	return m.takesTurns() && (isRestarting || awaitsPoll)
 }
 
 // mayTakeRequests reports whether a release that begins now can count on the gateway.
-func (m Member) mayTakeRequests() bool { return m.isBalanced() || m.Alive && m.isRestarting() }
+func (m Member) mayTakeRequests() bool { return m.isBalanced() || m.Alive && m.mayStandInSoon() }
 
 const noChecks = "no load balancer asks /serving or /readyz"
 

@@ -101,7 +101,7 @@ func (s Situation) Next(wanted []string) Plan {
 	switch {
 	case slices.ContainsFunc(rest, s.staysOut), slices.ContainsFunc(group, func(m Member) bool { return !m.Alive }):
 		return waiting
-	case !canStandIn(rest, group) && slices.ContainsFunc(rest, Member.isRestarting):
+	case !canStandIn(rest, group) && slices.ContainsFunc(rest, Member.mayStandInSoon):
 		return Plan{Out: loading} // the balancers may drop that one, so the turn begins anew when they have it back
 	case !canStandIn(rest, group):
 		return Plan{Out: loading, Admitted: admitted}

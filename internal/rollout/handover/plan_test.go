@@ -77,6 +77,7 @@ func TestNextPlan(t *testing.T) {
 		"it returns for a restart":       {2, edits{left, second(func(m *Member) { m.Alive = false })}, "a", "/"},
 		"the other daemon stays away":    {2, edits{second(func(m *Member) { m.Alive, m.Lost = false, true })}, "a", "/a"},
 		"the other one is unready":       {2, edits{second(func(m *Member) { m.Standing = turn.Absent })}, "a", "/a"},
+		"the other one awaits its poll":  {2, edits{second(func(m *Member) { m.Standing, m.IsLoading = turn.Absent, true })}, "a", "/"},
 		"the other one is stopped":       {2, edits{left, second(func(m *Member) { m.Stopped = true })}, "a", "/a"},
 		"the other one lacks a service":  {2, edits{second(func(m *Member) { m.HasOutage = true })}, "a", "/a"},
 		"all share one directory":        {2, edits{share}, "a", "/a"},
