@@ -247,6 +247,9 @@ func (t *trial) withoutExcused(r manifest.Rollout, gateways []Gateway) []Gateway
 		if r.UpTo(g.ID) <= r.Base {
 			return g.abstains || g.failedBefore || g.drained
 		}
-		return g.abstains || (g.failedBefore || t.seen[g.ID].drained) && (g.Failed != "" || g.Lost)
+
+		wasOutOfService := g.failedBefore || t.seen[g.ID].drained
+		fails := g.Failed != "" || g.refusalText != "" || g.Lost
+		return g.abstains || wasOutOfService && fails
 	})
 }
