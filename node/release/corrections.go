@@ -2,11 +2,17 @@ package release
 
 import (
 	"context"
+	"errors"
+	"path/filepath"
 	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // This file lets a person correct a copy on a node that has not got it, because of a rollout or because its daemon was away.
@@ -86,9 +92,7 @@ func (g *Gate) removalsOfCorrected(ctx context.Context, edits []manifest.Change)
 // A person who has seen the copy and has left it there keeps it.
 func (g *Gate) writtenWithout(r takeback.Refusal, edits []manifest.Change) []manifest.Change {
 	newest, _ := g.Log.View(g.cfg.Tree)
-	given, isGiven := g.View(g.cfg.Tree)
-	mayBeOnDisk := isGiven && !given.Manifest.Entry(r.Path).Absent()
-	_, arrived := g.writtenIn([]manifest.Change{{Path: r.Path}})
+	arrived, mayBeOnDisk := g.arrivalOf(r.Path)
 
 	return lists.Filter(edits, func(edit manifest.Change) bool {
 		isNew := edit.New.HasContent() && !edit.New.SameContent(newest.Manifest.Entry(edit.Path))
@@ -100,4 +104,17 @@ func (g *Gate) writtenWithout(r takeback.Refusal, edits []manifest.Change) []man
 		hasSeenCopy := mayBeOnDisk && !arrived.After(written)
 		return !written.IsZero() && !hasSeenCopy && g.wasCopiedBefore(r, written.UnixNano())
 	})
+}
+
+// arrivalOf returns when a file was last changed on this disk, or zero if that is unknown. It reports false if the file is not there.
+func (g *Gate) arrivalOf(p manifest.Path) (at time.Time, mayExist bool) {
+	st, err := vfs.Pass(g.mount, "stat", func() (unix.Stat_t, error) {
+		var st unix.Stat_t
+		err := unix.Lstat(filepath.Join(g.cfg.Path, string(p)), &st)
+		return st, err
+	}, nil)
+	if err != nil {
+		return time.Time{}, !errors.Is(err, unix.ENOENT)
+	}
+	return time.Unix(0, g.cfg.Host.ChangeTime(st.Ctim.Nano())), true
 }
