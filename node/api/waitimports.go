@@ -55,7 +55,7 @@ func (w *waiter) mayLackImportOf(ctx context.Context, a *memberAnswer, rev manif
 	if errors.Is(a.err, errSilent) {
 		leader, _ := w.cfg.Log.Leader()
 		leadsEmptyLog := leader == a.member.ID && rev == 0 // it has confirmed that revision, so it is alive
-		return leadsEmptyLog || w.hasWholeImport(reported)
+		return leadsEmptyLog || w.hasUnfinishedImport(reported)
 	}
 	if w.hasImport(a.trees) || w.hasImport(reported) {
 		return true
@@ -97,8 +97,7 @@ func (w *waiter) awaitImports(ctx context.Context) error {
 	return nil
 }
 
-// awaitImport waits until a member has sent its first import. If the member is down, it fails only for a tree that is still empty,
-// because the last report may be older than the commit.
+// awaitImport waits until a member has sent its first import. It fails if that member is down with an unfinished one.
 func (w *waiter) awaitImport(ctx context.Context, m cluster.Member) error {
 	hasEnded := func(h peers.Heard, alive bool) bool { return !alive || !w.hasImport(h.State.GetTrees()) }
 	for {
@@ -112,7 +111,7 @@ func (w *waiter) awaitImport(ctx context.Context, m cluster.Member) error {
 		if err := w.cfg.Log.Barrier(ctx); err != nil {
 			return err
 		}
-		if !w.hasWholeImport(w.treesOf(m.ID)) {
+		if !w.hasUnfinishedImport(w.treesOf(m.ID)) {
 			w.unheard = append(w.unheard, m)
 			return nil
 		}
@@ -132,13 +131,18 @@ func (w *waiter) isOpening(t *pb.TreeState) bool {
 	return t.GetUnfit() && t.GetHealth().GetBusy() && t.GetRules() == nil && w.concerns(t.GetName())
 }
 
-// hasWholeImport is hasImport for the trees of which the log has no entry yet.
-func (w *waiter) hasWholeImport(states []*pb.TreeState) bool {
-	isEmpty := func(t *pb.TreeState) bool {
-		view, known := w.cfg.Log.View(t.GetName())
-		return !known || view.Manifest.Len() == 0
-	}
-	return w.hasImport(lists.Filter(states, isEmpty))
+// hasUnfinishedImport is hasImport for the last report of a member that is down. Most imports are one revision,
+// which may have followed that report. One that went on after the tree's first revision is not known to have ended.
+func (w *waiter) hasUnfinishedImport(states []*pb.TreeState) bool {
+	return slices.ContainsFunc(states, func(t *pb.TreeState) bool {
+		if !t.GetImporting() || !w.concerns(t.GetName()) {
+			return false
+		}
+
+		commits, isWhole := w.cfg.Log.Since(t.GetName(), 0)
+		predatesCommit := !isWhole || len(commits) > 0 && uint64(commits[0].Revision) > t.GetApplied()
+		return !predatesCommit
+	})
 }
 
 // otherGateways returns the other members that have files.

@@ -41,6 +41,13 @@ func (*youngLog) Watch() (<-chan struct{}, func())  { return nil, func() {} }
 func (l *youngLog) Leader() (cluster.NodeID, bool)  { return l.leader, true }
 func (l *youngLog) Revision() manifest.Revision     { return manifest.Revision(l.revision.Load()) }
 
+func (l *youngLog) Since(_ string, after manifest.Revision) ([]manifest.Commit, bool) {
+	if after >= l.Revision() {
+		return nil, true
+	}
+	return []manifest.Commit{{Revision: 1}}, true
+}
+
 // takenBackLog is a youngLog in which a rollout takes revision 1 back while a wait asks for it.
 type takenBackLog struct{ *youngLog }
 
@@ -153,4 +160,24 @@ func TestALateReportHidesNoTakeBack(t *testing.T) {
 			t.Errorf("the answer is %v, and the error is %v", res, err)
 		}
 	})
+}
+
+func TestTheLastReportOfAnImporterCountsUnlessItsCommitHasFollowed(t *testing.T) {
+	for name, c := range map[string]struct {
+		committed, reported uint64
+		isUnfinished        bool
+	}{
+		"nothing is committed":                {0, 0, true},
+		"the commit has followed the report":  {1, 0, false},
+		"it went on after its first revision": {1, 1, true},
+	} {
+		log := &youngLog{}
+		log.revision.Store(c.committed)
+		w := &waiter{localService: &localService{cfg: LocalConfig{Log: log}}, req: &pb.WaitRequest{}}
+
+		got := w.hasUnfinishedImport([]*pb.TreeState{{Name: "server", Importing: true, Applied: c.reported}})
+		if got != c.isUnfinished {
+			t.Errorf("%s: the import counts as unfinished: %t", name, got)
+		}
+	}
 }
