@@ -122,7 +122,7 @@ const mostUnasked = 20
 // endRemoval follows the manual, by which a person confirms the removal of more than 20 files.
 func (p *person) endRemoval(files int) {
 	p.removed += files
-	if files > mostUnasked {
+	if p.removed > mostUnasked {
 		p.approve()
 	}
 	p.mayWait()
