@@ -61,6 +61,7 @@ type Gateway struct {
 	refusalText    string            // its node's words, if nothing else has failed
 	unconfirmed    bool              // its log does not tell about a file of the rollout, as for a tenant that it has not loaded
 	precedence     int               // a greater one gets a release first (turns.go)
+	asksForTurn    bool              // an edit on its node needs the copies that wait, and a release waits with them
 	brokenByChange bool              // it was healthy until it got a part of the rollout
 }
 

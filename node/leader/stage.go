@@ -96,7 +96,7 @@ func (s stage) nextForCopies() (step RolloutStep, decided bool) {
 	r := s.rollout
 	waits := takeback.WaitsAtCanary(&r)
 
-	lagging := lists.Collect(s.canaries, func(g Gateway) (string, bool) { return g.ID, s.catchesUp(g) })
+	lagging := lists.Collect(slices.Concat(s.canaries, s.others), func(g Gateway) (string, bool) { return g.ID, s.catchesUp(g) })
 	if len(lagging) > 0 {
 		return RolloutStep{Action: machine.RolloutRelease, Nodes: lagging, Why: r.Why}, true
 	}
@@ -129,7 +129,7 @@ func (s stage) hasNoNews() bool {
 	return slices.ContainsFunc(s.canaries, isSilent)
 }
 
-// catchesUp reports whether a canary gets the newest revision at once. Copies on several nodes may belong together.
+// catchesUp reports whether a gateway gets the newest revision at once. Copies on several nodes may belong together.
 // A release needs only one canary, and during a wait that is one which has the copies.
 func (s stage) catchesUp(g Gateway) bool {
 	r := s.rollout
@@ -138,10 +138,14 @@ func (s stage) catchesUp(g Gateway) bool {
 	if !hasCopies || !g.Alive || r.Reached(g.ID) {
 		return false
 	}
+	if g.asksForTurn {
+		return true
+	}
 
+	isCanary := slices.ContainsFunc(s.canaries, func(c Gateway) bool { return c.ID == g.ID })
 	lacksRelease := slices.ContainsFunc(s.unproven.Releases(), func(rev manifest.Revision) bool { return rev > r.UpTo(g.ID) })
 	isTried := slices.ContainsFunc(s.canaries, func(other Gateway) bool { return r.Reached(other.ID) })
-	return !lacksRelease || waits && !isTried
+	return isCanary && (!lacksRelease || waits && !isTried)
 }
 
 // blockerOn returns the refused file behind which the copies wait on a canary, and reports whether there is one.

@@ -155,6 +155,8 @@ type Gate struct {
 	hold      *Hold         // nil: the tree is not held
 	last      manifest.View // the newest one that a hold or a rollout allows, if the log is beyond it
 
+	turnRequest turnRequest
+
 	previous manifest.Revision // what the gateway ran before the present files were released; 0: unknown
 }
 

@@ -1,17 +1,15 @@
 package release
 
 import (
-	"context"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/edits/rules"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
-	"github.com/gatesync/gatesync/internal/rollout/planner"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// This file decides which changes get the short rollout of a gateway that polls, what an edit does beside one, and marks the saves.
+// This file decides which changes get the short rollout of a gateway that polls, and marks the saves.
 
 // shortScope returns which changes get the short rollout, or "".
 func (g *Gate) shortScope() string {
@@ -75,70 +73,6 @@ func (g *Gate) isImport(c manifest.Changeset, view manifest.View) bool {
 	}
 	_, last := g.writtenIn(c.Changes[:min(len(c.Changes), maxTimedPaths)])
 	return !last.IsZero() && last.UnixNano() < began
-}
-
-// copiesAhead returns the commits that a rollout keeps from this node, if an edit here ends that. The caller holds the lock.
-// A release that is being tried does not count, because its verdict comes within a poll.
-func (g *Gate) copiesAhead() []manifest.Commit {
-	r := g.facts.Log.Rollout
-	if r.Reached(g.cfg.Self) || r.State != manifest.RolloutRunning || g.hold != nil || g.cfg.Follower == nil || g.cfg.Join == nil {
-		return nil
-	}
-
-	ahead, _ := g.Log.Since(g.cfg.Tree, r.UpTo(g.cfg.Self))
-	onlyCopies := rules.StyleOf(r.Rules) == rules.ShortRollout && len(takeback.PendingOf(ahead).Releases()) == 0
-	if onlyCopies || takeback.WaitsAtCanary(r) {
-		return ahead
-	}
-	return nil
-}
-
-// joinCopies gives this node the copies of other nodes, because its edits may belong to them. It returns the edits
-// so that they replace what was committed before they were written, as they would in one shared directory.
-func (g *Gate) joinCopies(ctx context.Context, edits []manifest.Change) []manifest.Change {
-	g.mu.Lock()
-	g.planner() // it reads the log
-	r, ahead := g.facts.Log.Rollout, g.copiesAhead()
-	g.mu.Unlock()
-	if len(ahead) == 0 {
-		return edits
-	}
-
-	if err := g.cfg.Join(ctx, *r); err != nil {
-		g.cfg.Logger.Debug("edits cannot join a rollout yet", "tree", g.cfg.Tree, "err", err)
-		return edits
-	}
-
-	// The leader answers before this node has applied the decision.
-	hasApplied := func(*planner.Planner) bool { return g.facts.Log.Rollout == nil || g.facts.Log.Rollout.Epoch != r.Epoch }
-	if g.until(ctx, hasApplied) != nil {
-		return edits
-	}
-
-	refusals := g.refusals()
-	for _, c := range ahead {
-		edits = g.rebasedIfNewer(edits, c, refusals)
-	}
-	return edits
-}
-
-func (g *Gate) isWrittenAfter(edit manifest.Change, c manifest.Commit) bool {
-	_, written := g.writtenIn([]manifest.Change{edit})
-	return written.After(time.Unix(0, c.Time))
-}
-
-// rebasedIfNewer returns the edits so that each one that was written after a commit replaces that commit's version of its path.
-func (g *Gate) rebasedIfNewer(edits []manifest.Change, c manifest.Commit, refusals []takeback.Refusal) []manifest.Change {
-	rebased := takeback.Rebased(edits, c)
-	for i, edit := range edits {
-		if rebased[i].Expect == edit.Expect {
-			continue
-		}
-		if takeback.WouldUndoGoodCopy(edit, c, refusals) || !g.isWrittenAfter(edit, c) {
-			rebased[i] = edit
-		}
-	}
-	return rebased
 }
 
 // markSaves names the edits that users have made through the gateway, if a rollout may get them.

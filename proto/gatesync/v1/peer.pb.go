@@ -1471,9 +1471,11 @@ type GatewayState struct {
 	BusyFiles    [][]byte        `protobuf:"bytes,36,rep,name=busy_files,json=busyFiles,proto3" json:"busy_files,omitempty"`          // those that a program on this node keeps writing; the first take-back leaves them
 	Artifacts    *Artifacts      `protobuf:"bytes,20,opt,name=artifacts,proto3" json:"artifacts,omitempty"`                           // absent unless the gateway finds its files by itself, and from older versions
 	// These say how the gateway stands; package serving reads them. They are missing from older versions.
-	Condition     string `protobuf:"bytes,40,opt,name=condition,proto3" json:"condition,omitempty"`                            // a serving.Condition other than "drained"; empty if nothing tells
-	Drained       bool   `protobuf:"varint,41,opt,name=drained,proto3" json:"drained,omitempty"`                               // an operator wants no traffic there
-	HidesProcess  bool   `protobuf:"varint,42,opt,name=hides_process,json=hidesProcess,proto3" json:"hides_process,omitempty"` // the node cannot see its process, so a start looks like a stop
+	Condition    string `protobuf:"bytes,40,opt,name=condition,proto3" json:"condition,omitempty"`                            // a serving.Condition other than "drained"; empty if nothing tells
+	Drained      bool   `protobuf:"varint,41,opt,name=drained,proto3" json:"drained,omitempty"`                               // an operator wants no traffic there
+	HidesProcess bool   `protobuf:"varint,42,opt,name=hides_process,json=hidesProcess,proto3" json:"hides_process,omitempty"` // the node cannot see its process, so a start looks like a stop
+	// An edit on its node needs the copies that wait at a canary, and a release waits with them. It is missing from older versions.
+	AsksForTurn   bool `protobuf:"varint,43,opt,name=asks_for_turn,json=asksForTurn,proto3" json:"asks_for_turn,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1644,6 +1646,13 @@ func (x *GatewayState) GetDrained() bool {
 func (x *GatewayState) GetHidesProcess() bool {
 	if x != nil {
 		return x.HidesProcess
+	}
+	return false
+}
+
+func (x *GatewayState) GetAsksForTurn() bool {
+	if x != nil {
+		return x.AsksForTurn
 	}
 	return false
 }
@@ -4963,7 +4972,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"+\n" +
 	"\x15HeldDeletionsResponse\x12\x12\n" +
-	"\x04keys\x18\x01 \x03(\x06R\x04keys\"\x86\x05\n" +
+	"\x04keys\x18\x01 \x03(\x06R\x04keys\"\xaa\x05\n" +
 	"\fGatewayState\x12\x16\n" +
 	"\x06placed\x18\x01 \x01(\x04R\x06placed\x12\x16\n" +
 	"\x06loaded\x18\x02 \x01(\x04R\x06loaded\x12\x18\n" +
@@ -4985,7 +4994,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\tartifacts\x18\x14 \x01(\v2\x16.gatesync.v1.ArtifactsR\tartifacts\x12\x1c\n" +
 	"\tcondition\x18( \x01(\tR\tcondition\x12\x18\n" +
 	"\adrained\x18) \x01(\bR\adrained\x12#\n" +
-	"\rhides_process\x18* \x01(\bR\fhidesProcess\"\x92\x03\n" +
+	"\rhides_process\x18* \x01(\bR\fhidesProcess\x12\"\n" +
+	"\rasks_for_turn\x18+ \x01(\bR\vasksForTurn\"\x92\x03\n" +
 	"\tArtifacts\x12\x16\n" +
 	"\x06silent\x18\x01 \x01(\tR\x06silent\x12+\n" +
 	"\x05items\x18\x02 \x03(\v2\x15.gatesync.v1.ArtifactR\x05items\x12!\n" +
