@@ -106,7 +106,7 @@ func joinerOf(t *testing.T, f founder) *localService {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { conn.Close() })
+	t.Cleanup(func() { _ = conn.Close() }) // it has never connected
 
 	return &localService{cfg: LocalConfig{
 		Self: "n-1", Log: log, Peers: heard, Trees: &trees.Set{}, Dial: fixedDialer{conn},
