@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -91,7 +92,7 @@ const usualPort = ":7946"
 // completeAddress adds the missing half of an address from the usual one. A
 // number alone is a port, all else without a colon is a host.
 func completeAddress(typed, usual string) string {
-	s := Typed(typed)
+	s := withoutListBrackets(Typed(typed))
 	host, port, _ := net.SplitHostPort(usual)
 	switch _, err := strconv.ParseUint(s, 10, 16); {
 	case err == nil && host != "":
@@ -99,6 +100,17 @@ func completeAddress(typed, usual string) string {
 	case s == "" || err == nil || strings.ContainsAny(s, "/ \t"):
 	case !strings.Contains(s, ":"), strings.HasPrefix(s, "[") && strings.HasSuffix(s, "]"):
 		return s + ":" + port
+	}
+	return s
+}
+
+// withoutListBrackets takes the brackets from an address that was typed as a list of YAML. Those of an IP address stay.
+func withoutListBrackets(s string) string {
+	inner, opens := strings.CutPrefix(s, "[")
+	inner, closes := strings.CutSuffix(inner, "]")
+	_, err := netip.ParseAddr(inner)
+	if opens && closes && err != nil && inner != "" {
+		return inner
 	}
 	return s
 }

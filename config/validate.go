@@ -256,7 +256,7 @@ func badAddress(s string) string {
 	case strings.Contains(s, "/"):
 		return "is no HOST:PORT: leave out https:// and everything from the next / on"
 	case net.ParseIP(s) != nil:
-		return "is no HOST:PORT: an IPv6 address needs brackets, like [" + s + "]:7946"
+		return "is no HOST:PORT: an IPv6 address needs brackets, like [" + strings.TrimSuffix(s, usualPort) + "]" + usualPort
 	case err != nil:
 		return "is no HOST:PORT"
 	}
