@@ -23,9 +23,14 @@ type NoNodeError struct {
 	Why     string // "does not exist", …
 	// Remains is set if only the settings are missing, and the rest of a node is there.
 	Remains bool
+
+	missingTarget string // of the link that the data directory is
 }
 
 func (e *NoNodeError) Error() string {
+	if e.missingTarget != "" {
+		return fmt.Sprintf("%s is a link to %s, which is missing: mount that directory, or correct the link", e.DataDir, e.missingTarget)
+	}
 	if e.Remains {
 		return fmt.Sprintf("%s is missing, and the rest of the node is there: put the file back, or write it anew with the `name` of this node and the `name` and `path` of its `trees`, as on another node",
 			Path(e.DataDir))
@@ -41,13 +46,15 @@ func Missing(dataDir string) error {
 		return nil
 	}
 	why := "holds no node (no " + fileName + ")"
+	var missingTarget string
 	if info, err := os.Stat(dataDir); errors.Is(err, fs.ErrNotExist) {
 		why = "does not exist"
+		missingTarget, _ = os.Readlink(dataDir) // empty unless it is a link
 	} else if err == nil && !info.IsDir() {
 		why = "is no directory"
 	}
 	_, err = os.Stat(filepath.Join(dataDir, identityName))
-	return &NoNodeError{DataDir: dataDir, Why: why, Remains: err == nil}
+	return &NoNodeError{DataDir: dataDir, Why: why, Remains: err == nil, missingTarget: missingTarget}
 }
 
 // identityName is the file in a data directory that says which node it belongs to.

@@ -207,7 +207,12 @@ func TestWithoutNode(t *testing.T) {
 		os.WriteFile(filepath.Join(remains, "node.json"), nil, 0o600), os.WriteFile(filepath.Join(pushedTo, "receive.lock"), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
+	unmounted := filepath.Join(dir, "link")
+	if err := os.Symlink("/no/such/disk", unmounted); err != nil {
+		t.Fatal(err)
+	}
 	for data, want := range map[string]string{
+		unmounted:                     "is a link to /no/such/disk, which is missing: mount that directory",
 		filepath.Join(dir, "nowhere"): "nowhere does not exist: make a node there with `gatesync up`",
 		dir:                           dir + " holds no node (no gatesync.yaml): make a node there",
 		file:                          "file is no directory: make a node there",
