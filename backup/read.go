@@ -47,7 +47,7 @@ type putError struct{ error }
 func (r *reader) read(put func(manifest.BlobRef, io.Reader) error) (state raftstore.Replayed, sum Summary, err error) {
 	first, err := r.take()
 	if err != nil {
-		return state, sum, err
+		return state, sum, fmt.Errorf("it does not begin like one (%w); if it is encrypted or compressed, decode it first", err)
 	}
 	h := first.GetHeader()
 	if h.GetFormat() != Format {
