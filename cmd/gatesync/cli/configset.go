@@ -131,6 +131,8 @@ func (a *app) printSetResult(key string, s status.Settings, running bool) {
 		fmt.Fprintf(a.textOut(), "%s is written, but %s overrides it: %s\n", key, now.From, showValue(now.Value))
 	case strings.HasSuffix(now.From, config.FromCluster):
 		fmt.Fprintf(a.textOut(), "%s is %s now, with %s (see `gatesync rules`)\n", key, showValue(now.Value), config.FromCluster)
+	case now.Value == config.Rate(0).String():
+		fmt.Fprintf(a.textOut(), "%s is %s now, which means no limit\n", key, now.Value)
 	default:
 		fmt.Fprintf(a.textOut(), "%s is %s now\n", key, showValue(now.Value))
 	}
