@@ -18,5 +18,6 @@
 //	smallfile   reads settings, token and pid files up to a size limit
 //	tasks       the goroutines and calls for which a Close waits
 //	text        names, numbers and durations for people
+//	versioned   reads the version in the name of a file
 //	xmlcheck    finds the mistakes for which Java refuses an XML document
 package base

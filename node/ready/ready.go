@@ -131,7 +131,7 @@ const maxReportAge = 3 * time.Second
 func (f Facts) Reasons() (why []string) {
 	say := func(format string, args ...any) { why = append(why, fmt.Sprintf(format, args...)) }
 	if f.Drained {
-		say("this node is drained: see `gatesync drain`")
+		say("this node is drained: `gatesync drain --undo` ends that")
 	}
 	if f.Removed {
 		say("this node was removed from the cluster")

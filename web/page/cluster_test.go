@@ -83,7 +83,7 @@ func troubledCluster() *fakeCluster {
 	c.conflicts = map[string][]*pb.Conflict{"gw1": s.conflicts, "gw3": {{
 		Id: "a1", Tree: "server", Path: []byte(ordersPath), Winner: 4, Lost: proto.FromEntry(c.entry(c.saved)), TimeNs: time.Now().UnixNano(),
 	}}}
-	s.status.Members[1].Unready = "this node is drained: see `gatesync drain`"
+	s.status.Members[1].Unready = "this node is drained: `gatesync drain --undo` ends that"
 	s.status.Members[2].Held, s.status.Members[2].Conflicts = 32, 1
 	s.status.Rollouts = []status.RolloutStatus{{
 		Tree: "server", From: 4, To: 4, Begun: time.Now(), State: "paused", Why: "health failed on gw2", Canary: 1, Step: "25%", HealthFor: 30,

@@ -55,7 +55,7 @@ func TestViewsAnswerQuestions(t *testing.T) {
 		"/nodes": {
 			"3 of 6 gateways ready", "gets no traffic this node is drained", "/act/undrain?node=gw2", "/act/drain?node=gw3",
 			"server 1,204 1,203 1,202", "tree server lacks 32 files", "traffic unknown the node does not answer",
-			"see gatesync drain --node gw2", "observer ·",
+			"gatesync drain --undo --node gw2 ends that", "observer ·",
 		},
 		"/files":          {"api/ 1 file", "revision 4 · gw2"},
 		"/files?q=ORDERS": {"1 result", "/file?tree=server&path=api%2Forders_v2.xml"},

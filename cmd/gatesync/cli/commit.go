@@ -83,12 +83,18 @@ type editCommand struct {
 	differs string         // follows "nothing" if there are no changes: "differs from revision 7"
 	revert  *client.Revert // nil for other edits
 
+	refusals []client.Artifact // the files that gateways had refused before the commit
+
 	listsChanges bool // the command has chosen the paths itself
 	namesFiles   bool // the user has chosen them, and may have meant others
 }
 
 func (e editCommand) run(ctx context.Context) error {
 	e.how.Author = cmp.Or(e.how.Author, e.app.person())
+	if !e.how.DryRun {
+		e.refusals = e.daemon.Refusals(ctx)
+	}
+
 	res, err := e.daemon.Commit(ctx, e.edit, e.how)
 	if err != nil {
 		return err
@@ -111,7 +117,7 @@ func (e editCommand) report(ctx context.Context, res client.Result) error {
 		if e.namesFiles {
 			fmt.Fprint(e.app.textOut(), e.edit.Written(res.Changes))
 		}
-		e.showUndo(res)
+		e.showUndo(ctx, res)
 	}
 	if res.Undrained != "" {
 		e.daemon.Notice(client.Undrained(res.Undrained))
@@ -155,11 +161,29 @@ func (e editCommand) report(ctx context.Context, res client.Result) error {
 }
 
 // showUndo prints the command that undoes a revision. After a rollout there are two, because the undo may take turns too.
-func (e editCommand) showUndo(res client.Result) {
+func (e editCommand) showUndo(ctx context.Context, res client.Result) {
+	if undo, isHarmful := e.daemon.JudgeUndo(ctx, e.edit.Tree, res, e.refusals); isHarmful {
+		e.showHarmfulUndo(res.Revision, undo)
+		return
+	}
+
 	revert := fmt.Sprintf("gatesync revert %d%s", res.Revision, e.app.pastedDataDir())
 	fmt.Fprintf(e.app.textErr(), "to undo it: %s\n", revert)
 	if res.StepByStep {
 		fmt.Fprintf(e.app.textErr(), "if clients fail with it, undo it on all gateways at once: %s --rollout off\n", revert)
+	}
+}
+
+// showHarmfulUndo takes the place of showUndo for a revision that has replaced a refused file.
+func (e editCommand) showHarmfulUndo(rev manifest.Revision, undo client.HarmfulUndo) {
+	w, dataDir := e.app.textErr(), e.app.pastedDataDir()
+	fmt.Fprintf(w, "do not revert revision %d alone, because that brings back %q, which the gateway of %s has refused\n",
+		rev, undo.Refused.Path, undo.Refused.Node)
+	if undo.Revert != "" {
+		fmt.Fprintf(w, "to return to the files that ran before that: %s%s\n", undo.Revert, dataDir)
+	}
+	if undo.Log != "" {
+		fmt.Fprintf(w, "to find the files that ran before that: %s%s\n", undo.Log, dataDir)
 	}
 }
 

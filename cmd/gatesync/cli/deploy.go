@@ -104,8 +104,7 @@ For several steps, as in Ansible, use deploy begin and deploy commit.`,
 		}
 		return a.withDeploy(cmd, f, func(ctx context.Context, c client.Client, o client.DeployOptions) error {
 			o.Author = cmp.Or(o.Author, a.person())
-			res, err := c.Deploy(ctx, a.dataDir, command, o)
-			return a.reportDeploy(ctx, c, o, res, err)
+			return a.reportDeploy(ctx, c, o, func() (client.Result, error) { return c.Deploy(ctx, a.dataDir, command, o) })
 		})
 	}
 	cmd.AddCommand(a.deployBeginCmd(), a.deployCommitCmd(), a.deployAbortCmd())
@@ -130,10 +129,13 @@ type jsonDeployFailure struct {
 	CommandExit *int   `json:"command_exit,omitempty"` // if the command has failed
 }
 
-// reportDeploy prints the result of a commit, and waits for the nodes as publish does.
-func (a *app) reportDeploy(ctx context.Context, c client.Client, o client.DeployOptions, res client.Result, err error) error {
+// reportDeploy calls commit, prints its result, and waits for the nodes as publish does.
+func (a *app) reportDeploy(ctx context.Context, c client.Client, o client.DeployOptions, commit func() (client.Result, error)) error {
 	e := editCommand{app: a, daemon: c, how: o.CommitOptions, differs: "differs from what the tree has"}
 	e.edit = client.Edit{Tree: o.Tree, Summary: "deployed"}
+	e.refusals = c.Refusals(ctx)
+
+	res, err := commit()
 	if err == nil {
 		if err := e.report(ctx, res); err != nil {
 			return err
@@ -193,8 +195,7 @@ has timed out or was aborted.`,
 	f.forEnd(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withDeploy(cmd, f, func(ctx context.Context, c client.Client, o client.DeployOptions) error {
-			res, err := c.CommitDeploy(ctx, o)
-			return a.reportDeploy(ctx, c, o, res, err)
+			return a.reportDeploy(ctx, c, o, func() (client.Result, error) { return c.CommitDeploy(ctx, o) })
 		})
 	}
 	return a.jsonFlag(cmd)

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
+	"github.com/gatesync/gatesync/internal/rollout/handover"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
@@ -56,8 +57,8 @@ needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
 			fmt.Fprintln(a.Stderr, "warning: this drains the last ready gateway, too. "+noneReady)
 		}
 		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
-			if !undo && !on.all {
-				a.warnOfLastGateway(ctx, c)
+			if !undo {
+				a.warnBeforeDrain(ctx, c, on.all)
 			}
 			return a.drain(ctx, c, req)
 		})
@@ -70,12 +71,21 @@ const noneReady = "A load balancer without a fallback then has no gateway."
 // drainStatusTimeout bounds the look at the other gateways, so that a node in trouble can still be drained.
 const drainStatusTimeout = 5 * time.Second
 
-// warnOfLastGateway warns if no gateway is ready after the drain of this one.
-func (a *app) warnOfLastGateway(ctx context.Context, c pb.LocalClient) {
+// warnBeforeDrain warns if no gateway is ready after the drain of this one, and if no balancer will notice the drain.
+func (a *app) warnBeforeDrain(ctx context.Context, c pb.LocalClient, drainsAll bool) {
 	ctx, cancel := context.WithTimeout(ctx, drainStatusTimeout)
 	defer cancel()
-	if s, err := client.Status(ctx, c); err == nil && diagnosis.LastReadyGateway(s) { // the drain itself reports an unreachable node
+	s, err := client.Status(ctx, c)
+	if err != nil { // the drain itself reports an unreachable node
+		return
+	}
+
+	if !drainsAll && diagnosis.LastReadyGateway(s) {
 		fmt.Fprintf(a.Stderr, "warning: %s is the last ready gateway. %s\n", s.Node.Name, noneReady)
+	}
+	if len(s.Trees) > 0 && len(s.Balancers) == 0 {
+		const format = "warning: %s knows of no load balancer that asks /serving or /readyz, so requests may still reach it (%s)\n"
+		fmt.Fprintf(a.Stderr, format, s.Node.Name, handover.Page)
 	}
 }
 

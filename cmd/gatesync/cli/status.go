@@ -411,6 +411,7 @@ func (a *app) withStatus(ctx context.Context, on nodeChoice, show func(*app, sta
 		if err != nil {
 			return err
 		}
+		a.client(c).AddWaysBack(ctx, &s)
 		return show(a, s)
 	})
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -164,7 +165,7 @@ func (s Replication) Err(rev manifest.Revision, o CommitOptions) error {
 	failure := v.err(map[waitResult]string{
 		cannotApply:    but + names + " cannot apply it",
 		timedOut:       but + names + " did not have it within " + o.Timeout.String(),
-		rolloutFailed:  but + s.answer.GetRollout(),
+		rolloutFailed:  cmp.Or(describeCanaryWait(s.answer), but+s.answer.GetRollout()),
 		hookFailed:     but + "a hook has failed on " + names,
 		gatewayRefuses: but + "it does not run on " + names,
 	})

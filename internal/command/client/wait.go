@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -100,14 +101,26 @@ func WaitError(res *pb.WaitResponse, timeout time.Duration) error {
 	if lost != nil && (v <= guardHolds || res.GetRolloutOutcome().GetTakenBackBy() != 0) {
 		return lost
 	}
+	blocked := fmt.Sprintf("revision %d cannot be applied by %s", res.GetRevision(), describeLate(names, res))
+	atCanary := describeCanaryWait(res)
 	return errors.Join(lost, v.err(map[waitResult]string{
-		cannotApply:    fmt.Sprintf("revision %d cannot be applied by %s", res.GetRevision(), describeLate(names, res)),
+		cannotApply:    cmp.Or(atCanary, blocked),
 		timedOut:       fmt.Sprintf("revision %d was not applied within %s by %s", res.GetRevision(), timeout, describeLate(names, res)),
-		rolloutFailed:  res.GetRollout(),
+		rolloutFailed:  cmp.Or(atCanary, res.GetRollout()),
 		hookFailed:     "the files are there, but a hook has failed:\n  " + strings.Join(res.GetFailed(), "\n  "),
 		saveFailed:     "a save through the gateway of " + names + " has not become a revision",
 		gatewayRefuses: "the files are there, but not all of them run on " + names,
 	}), refusalError(res))
+}
+
+// describeCanaryWait explains a revision that waits at its canary, with the cause first. It returns "" for any other answer.
+func describeCanaryWait(res *pb.WaitResponse) string {
+	for _, why := range append([]string{res.GetRollout()}, res.GetWhy()...) {
+		if shown := takeback.ShowWait(why, manifest.Revision(res.GetRevision())); shown != "" {
+			return shown
+		}
+	}
+	return ""
 }
 
 // Await calls Wait, and periodically reports what it is waiting for.
@@ -116,6 +129,9 @@ func (c Client) Await(ctx context.Context, req *pb.WaitRequest) (*pb.WaitRespons
 	res, err := c.Wait(ctx, req)
 	if err == nil && res.GetRolloutOutcome() == nil {
 		err = c.addOutcomes(ctx, req.GetTree(), res)
+	}
+	if err == nil {
+		c.addWaysBackToWait(ctx, res)
 	}
 	return res, err
 }
@@ -165,8 +181,13 @@ func (c Client) reportWaiting(ctx context.Context, req *pb.WaitRequest, isOfRoll
 			return
 		}
 		defer c.Syncing()
+		isForAllFiles := req.GetOwnGateway() && !req.GetOnlyTree()
+		var told []string
 		for reported := time.Now(); wait.For(reporting, ProgressInterval) == nil; {
 			s, err := Status(reporting, c)
+			if isForAllFiles {
+				told = c.tellWaysBack(reporting, s, told)
+			}
 			if err == nil && c.Syncing(s.Members...) || time.Since(reported) < waitReportInterval {
 				continue
 			}

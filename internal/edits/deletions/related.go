@@ -3,10 +3,10 @@ package deletions
 import (
 	"maps"
 	"path"
-	"regexp"
 	"strings"
 	"unicode"
 
+	"github.com/gatesync/gatesync/internal/base/versioned"
 	"github.com/gatesync/gatesync/internal/edits/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -58,21 +58,17 @@ func extensionKey(f File) string {
 	return string(f.Path.Dir()) + "/*" + ext
 }
 
-// versionInName matches the version at the end of a name without its extension.
-// The content cannot tell that, because this package also judges WARs and other files, and gets only their digests.
-var versionInName = regexp.MustCompile(`[-_.#]+v?\d+(\.\d+)*(-SNAPSHOT)?$`)
-
 // versionlessKey is equal for shop2_1.0.car and shop2_1.1.car in one directory, and differs for shop3_1.0.car.
+// The content cannot tell the version, because this package also judges WARs and other files, and gets only their digests.
 func versionlessKey(f File) string {
-	stem := strings.TrimSuffix(f.Path.Base(), path.Ext(f.Path.Base()))
-	return extensionKey(f) + "/" + versionInName.ReplaceAllString(stem, "")
+	name, _ := versioned.Split(string(f.Path))
+	return extensionKey(f) + "/" + name
 }
 
 // hasReleaseNumber reports whether the version in a file's name has several numbers. A single one may count unrelated files.
 func hasReleaseNumber(f File) bool {
-	stem := strings.TrimSuffix(f.Path.Base(), path.Ext(f.Path.Base()))
-	match := versionInName.FindStringSubmatch(stem)
-	return match != nil && match[1] != ""
+	_, version := versioned.Split(string(f.Path))
+	return strings.Contains(strings.TrimLeft(version, "-_.#"), ".")
 }
 
 // firstWordKey is equal for orders_1.0.car and orders_1.1.car in one directory.

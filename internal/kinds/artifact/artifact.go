@@ -39,6 +39,8 @@ type Item struct {
 	Advice string `json:"advice,omitempty"`
 	// Output is the gateway's own error. Like the output of a hook, it may quote a file.
 	Output string `json:"output,omitempty"`
+	// LastRun is the version that the gateway has run in the place of a refused file, if that is known. Other nodes are not told.
+	LastRun Version `json:"last_run,omitzero"`
 	// Cause is what gatesync itself has found wrong, in words that stay true after a take-back. It does not leave the node.
 	Cause string `json:"-"`
 	// Sticks is set if the gateway needs a restart even after the file is corrected. It does not leave the node.

@@ -62,6 +62,7 @@ type follower struct {
 	tomcat  installation
 	located time.Time // when its settings were read
 	files   appBase
+	runs    artifact.RunMemory
 	scanAt  time.Time // when those are read next
 	polls   pollWatch
 	traits  map[manifest.Path]traitsOf
@@ -248,6 +249,7 @@ func (f *follower) isRetired(dir manifest.Path) bool {
 func (f *follower) report(facts artifact.Facts, isUntold bool) artifact.Report {
 	r := f.memory.report(f.dir, func(p manifest.Path, app *application) manifest.Revision { return revisionOf(facts.View, p, app) })
 	r.Stopped = facts.Stopped
+	f.runs.Note(r)
 
 	others := othersIn(facts)
 	if isUntold || len(others) > 0 {

@@ -91,6 +91,7 @@ type follower struct {
 	sightings    map[manifest.Path]sighting
 	saves        saves
 	realms       realms.Book
+	runs         artifact.RunMemory
 	loadedStores []string        // see noteLoadedStores
 	states       artifact.Report // of the ledger alone
 	report       artifact.Report // of the last look, without its reason for silence
@@ -277,6 +278,7 @@ func (f *follower) updateReport(view manifest.View) {
 	if !f.allRun {
 		f.states = f.ledger.Report(f.commits.committed(view))
 		f.states.Items = slices.DeleteFunc(f.states.Items, f.isLossOfIgnoredFile)
+		f.runs.Note(f.states)
 	}
 	ledgerRests := f.allRun || f.ledger.AtRest()
 	awaitsCommit := len(f.states.Removed) > 0 || len(artifact.Unreleased(f.states.Successors, nil)) > 0

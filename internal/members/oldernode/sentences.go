@@ -15,7 +15,10 @@ import (
 
 // NodeState fills the fields that an older member does not send.
 func NodeState(s *pb.NodeState) {
-	s.Drained = s.GetDrained() || s.GetUnready() == "this node is drained: see `gatesync drain`"
+	if s.GetUnready() == "this node is drained: see `gatesync drain`" { // that command stops the daemon
+		s.Drained = true
+		s.Unready = "this node is drained: `gatesync drain --undo` ends that"
+	}
 	s.Unwritable = s.GetUnwritable() || Unwritable(s.GetStuck())
 	for _, t := range s.GetTrees() {
 		TreeState(t)

@@ -30,3 +30,11 @@ func TestAHeadlineEndsBeforeTheReason(t *testing.T) {
 		t.Errorf("from members: %q and %q", older.GetStaysHeadline(), newer.GetStaysHeadline())
 	}
 }
+
+func TestAnOlderDrainedMemberPointsToTheUndo(t *testing.T) {
+	s := &pb.NodeState{Unready: "this node is drained: see `gatesync drain`"}
+	NodeState(s)
+	if !s.GetDrained() || s.GetUnready() != "this node is drained: `gatesync drain --undo` ends that" {
+		t.Errorf("got %v", s)
+	}
+}

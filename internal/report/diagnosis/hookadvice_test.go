@@ -75,3 +75,16 @@ func TestFailedHookFollowsTheBreakageOfAnotherTree(t *testing.T) {
 		}
 	}
 }
+
+func TestAHeldFileThatTheGatewayHasMetExplainsItsHealth(t *testing.T) {
+	for met, want := range map[string]string{"shop.war": showHeld, "other.war": runRetry} {
+		said := &artifact.Summary{Items: []artifact.Item{{Path: met, State: artifact.Refused}}}
+		found := hooks(status.TreeStatus{
+			CheckRefuses: []status.TroubleStatus{{Path: "shop.war", Why: "it is cut off"}},
+			Release:      &release.Status{Health: &release.Outcome{}, Artifacts: said},
+		})
+		if f := found[len(found)-1]; f.Code != HealthFailed || f.Command != want {
+			t.Errorf("with %s: got %+v, want the command %q", met, f, want)
+		}
+	}
+}

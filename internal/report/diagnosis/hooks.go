@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/kinds"
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/rollout/serving"
 	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/node/status"
@@ -67,9 +68,27 @@ func hooks(t status.TreeStatus) (out []Finding) {
 		out = append(out, failedHook(ApplyFailed, "apply", r, r.Apply, out))
 	}
 	if r.Health != nil && !r.Health.OK {
-		out = append(out, failedHook(HealthFailed, "health", r, r.Health, out))
+		out = append(out, blameHeldFile(failedHook(HealthFailed, "health", r, r.Health, out), t))
 	}
 	return out
+}
+
+// blameHeldFile replaces the retry of a failed health check if a gateway that polls has met a file that the check holds.
+func blameHeldFile(f Finding, t status.TreeStatus) Finding {
+	said := t.Release.Artifacts
+	if f.Command != runRetry || said == nil {
+		return f
+	}
+
+	for _, held := range t.CheckRefuses {
+		if slices.ContainsFunc(said.Items, func(it artifact.Item) bool { return it.Path == held.Path }) {
+			f.Title = fmt.Sprintf("health fails while the gateway has the held file %q", held.Path)
+			f.Command = showHeld
+			f.Advice = "Correct the file, or put the cluster's version back with `gatesync restore`. The hook then runs again by itself."
+			break
+		}
+	}
+	return f
 }
 
 // blameCheck rewrites the finding of a refusal that says nothing about the change.

@@ -142,6 +142,22 @@ func SplitWait(why string) (cause, consequences string) {
 	return cause, consequences
 }
 
+// ShowWait returns the result of WaitMessage at the end of a text as lines for a person: the cause, the effect and the remedy.
+// It returns "" if the text has none.
+func ShowWait(text string, rev manifest.Revision) string {
+	_, why, found := strings.Cut(text, waitsMark)
+	if !found {
+		return ""
+	}
+
+	cause, consequences := SplitWait(why)
+	for _, end := range []string{". Correct the file", ". Until then"} {
+		consequences = strings.Replace(consequences, end, ".\n  "+strings.TrimPrefix(end, ". "), 1)
+	}
+	consequences = strings.Replace(consequences, "would get them too. ", "would get them too.\n  ", 1)
+	return fmt.Sprintf("%s, so revision %d waits at its canary\n  Meanwhile %s", cause, rev, consequences)
+}
+
 // WaitsAtCanary reports whether a rollout goes no further until somebody corrects or reverts a change. r may be nil.
 func WaitsAtCanary(r *manifest.Rollout) bool {
 	return r != nil && r.State == manifest.RolloutRunning && r.Waits
