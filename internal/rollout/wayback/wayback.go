@@ -68,7 +68,8 @@ func mayHaveReplaced(commits []manifest.Commit, author manifest.Commit, file man
 	})
 }
 
-// firstReplacing returns the revision that has ended the version that ran, or that has added the refused file beside it before. It may be 0.
+// firstReplacing returns the revision that has ended the version that ran, or an earlier one that has added the refused file.
+// It may be 0.
 func firstReplacing(commits []manifest.Commit, file manifest.Path, ran artifact.Version) manifest.Revision {
 	var ended, added manifest.Revision
 	for _, c := range commits {
