@@ -177,7 +177,7 @@ func (e editCommand) showUndo(ctx context.Context, res client.Result) {
 // showHarmfulUndo takes the place of showUndo for a revision that has replaced a refused file.
 func (e editCommand) showHarmfulUndo(rev manifest.Revision, undo client.HarmfulUndo) {
 	w, dataDir := e.app.textErr(), e.app.pastedDataDir()
-	fmt.Fprintf(w, "do not revert revision %d alone, because that brings back %q, which the gateway of %s has refused\n",
+	fmt.Fprintf(w, "do not revert revision %d alone, because that brings back %q, which the gateway of %s could not load\n",
 		rev, undo.Refused.Path, undo.Refused.Node)
 	if undo.Revert != "" {
 		fmt.Fprintf(w, "to return to the files that ran before that: %s%s\n", undo.Revert, dataDir)
