@@ -165,7 +165,9 @@ func (l *Ledger) retryRefused() (offer []manifest.Path) {
 	}
 
 	for _, f := range provisional {
-		if !awaitsAnswer || l.in.Now.Sub(f.Refusal.Open) > l.longestWait() {
+		awaitsTry := f.Refusal.Retry && l.in.Deaf // the log can tell of a start before the node has seen the open port
+		mayBeCured := awaitsAnswer || awaitsTry
+		if !mayBeCured || l.in.Now.Sub(f.Refusal.Open) > l.longestWait() {
 			f.Refusal.Open = time.Time{}
 		}
 	}

@@ -256,3 +256,16 @@ func TestAStartAwaitsTheTryOfACARThatCameBeforeItsConnector(t *testing.T) {
 		})
 	}
 }
+
+func TestATryIsAwaitedWhileTheGatewayStillCountsAsStopped(t *testing.T) {
+	s := runningWith(t, micro())
+	s.place("v1", "billing.car", "connectors.car")
+	s.isDeaf = true
+	s.sayRefused("billing.car", noConnector)
+	s.sayDeployed("connectors.car")
+	s.want("billing.car", artifact.Pending, 0)
+
+	s.isDeaf = false
+	s.say("INFO", "a line about something else")
+	s.want("billing.car", artifact.Pending, 1)
+}

@@ -35,6 +35,7 @@ type site struct {
 	filter  func(record string) bool // which records the log has; nil: all
 	process time.Time                // when the living process has written its pid file, or zero
 	isDown  bool                     // the gateway's port is closed
+	isDeaf  bool                     // the node expects no line
 
 	complete func(*Input) // may be nil
 
@@ -191,6 +192,7 @@ func (s *site) step() []manifest.Path {
 	in := Input{Now: s.now, Changes: slices.Collect(maps.Values(s.changed)), Process: s.process, Alive: !s.process.IsZero()}
 	in.Entries, in.Gap = s.parser.Take()
 	in.IsDown = s.isDown
+	in.Deaf = in.Deaf || s.isDeaf
 	in.OtherClock = s.fileServerAhead != 0
 	in.Mentions = func(p manifest.Path, word string) bool { return strings.Contains(s.content[p], word) }
 	in.HasValue = func(p manifest.Path, value string) bool { return strings.Contains(s.content[p], `"`+value+`"`) }
