@@ -213,7 +213,8 @@ func (c Client) addWaysBackToWait(ctx context.Context, res *pb.WaitResponse) {
 // tellWaysBack names the commands during a wait that goes on, because health still has time. It returns told with the new notices.
 func (c Client) tellWaysBack(ctx context.Context, s status.Status, told []string) []string {
 	for _, a := range c.waysBack(ctx, s) {
-		notice := fmt.Sprintf("tree %s: a gateway has refused %q\n  %s", a.Tree, a.Path, a.Advice)
+		const format = "tree %s: a gateway has refused %q\n  %s\n  You need not wait for the end of this command."
+		notice := fmt.Sprintf(format, a.Tree, a.Path, a.Advice)
 		if !slices.Contains(told, notice) {
 			c.Syncing()
 			c.Notice(notice)
