@@ -120,6 +120,7 @@ func (w *waiter) round(asked, ctx context.Context, rev manifest.Revision) (_ *pb
 		if want := appliedRequest(rev, w.req); limited(want) {
 			a.trees, a.tree = ofTree(a.trees, want), "" // all that is left matters
 		}
+		a.noteReturn(w.treesOf(a.member.ID))
 	}
 	w.addArtifacts(w.answers, rev)
 	passOver(w.answers, uint64(rev))

@@ -76,9 +76,20 @@ func (s *servedTrees) passObstacle(a *memberAnswer, states []*pb.TreeState) *pb.
 	return &pb.Obstacle{Why: "its gateway is out of service", PatienceNs: int64(passPatience)}
 }
 
+// noteReturn compares an answer with the newest states of its member.
+// A stopped gateway answers at once, and may have been started by the time that the last of the others has answered.
+func (a *memberAnswer) noteReturn(newest []*pb.TreeState) {
+	isBack := func(answered *pb.TreeState) bool {
+		now := serving.Of(lists.Named(newest, answered.GetName()))
+		return serving.Of(answered).IsOutOfService() && now != serving.Unknown && !now.IsOutOfService()
+	}
+	a.isOutdated = a.isPassable && slices.ContainsFunc(a.concerned(a.trees), isBack)
+}
+
 // hasReturned reports whether the round has stopped waiting for a gateway that is in service again.
 func (a *memberAnswer) hasReturned() bool {
-	return a.wasLeftOut.Load() && isObstacle(a.err) && a.passedOver == serving.Unknown
+	wasCutShort := a.wasLeftOut.Load() && isObstacle(a.err) && a.passedOver == serving.Unknown
+	return wasCutShort || a.isOutdated
 }
 
 // concerned returns the states of the trees whose hooks matter.
