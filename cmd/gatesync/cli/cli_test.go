@@ -28,6 +28,9 @@ import (
 // asProgram makes the test binary behave as gatesync, for the demo's processes.
 const asProgram = "TEST_RUN_AS_GATESYNC=1"
 
+// testVersion is the version of commands and of such processes, because a command treats a daemon of another version as older.
+const testVersion = "v0.0.0-test"
+
 func TestMain(m *testing.M) {
 	for _, kv := range os.Environ() {
 		if kv == asProgram {
@@ -38,7 +41,8 @@ func TestMain(m *testing.M) {
 				}
 			}
 			ctx, stop := signalContext()
-			code := Program{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Environ: os.Environ(), Version: "test"}.Run(ctx, os.Args[1:])
+			program := Program{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Environ: os.Environ(), Version: testVersion}
+			code := program.Run(ctx, os.Args[1:])
 			stop()
 			os.Exit(code)
 		}
@@ -61,7 +65,7 @@ func run(t testing.TB, args ...string) result {
 func runWith(t testing.TB, environ []string, args ...string) result {
 	t.Helper()
 	var out, errs bytes.Buffer
-	p := Program{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs, Environ: environ, Version: "v0.0.0-test"}
+	p := Program{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs, Environ: environ, Version: testVersion}
 	code := p.Run(t.Context(), args)
 	return result{code, out.String(), errs.String()}
 }
