@@ -402,7 +402,7 @@ func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, want *p
 		return s.cfg.Trees.FreshStates(ctx), nil
 	}
 	if s.indirect(id) { // heartbeats carry the answer, so that hundreds of observers need no open call each
-		return nil, s.cfg.Peers.WaitApplied(ctx, id, rev)
+		return s.hearApplied(ctx, id, want)
 	}
 	return s.askApplied(ctx, id, want)
 }

@@ -155,6 +155,33 @@ func (s *localService) waitLoadedHere(ctx context.Context, id cluster.NodeID, wa
 	return s.cfg.Trees.FreshStates(ctx), diverged(s.cfg.Diverged)
 }
 
+// hearApplied is askApplied for a member whose heartbeats carry the answer. It also waits for a gateway that is on its way.
+// It returns states only if a gateway is out of service, so that the round can notice its return. Otherwise the round asks for them.
+func (s *localService) hearApplied(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
+	isOnItsWay := func(t *pb.TreeState) bool { return serving.Of(t).IsOnItsWay() }
+	isOutOfService := func(t *pb.TreeState) bool { return serving.Of(t).IsOutOfService() }
+	isSettled := func() bool {
+		return !s.cfg.Peers.Alive(id) || !slices.ContainsFunc(ofTree(s.treesOf(id), want), isOnItsWay)
+	}
+
+	for {
+		if err := s.cfg.Peers.WaitApplied(ctx, id, manifest.Revision(want.GetRevision())); err != nil {
+			return nil, err
+		}
+		if isSettled() {
+			break
+		}
+		if err := await.Poll(ctx, obstacleInterval, isSettled); err != nil {
+			return nil, err
+		}
+	}
+
+	if states := s.treesOf(id); slices.ContainsFunc(ofTree(states, want), isOutOfService) {
+		return states, nil
+	}
+	return nil, nil
+}
+
 func isSwitching(t *pb.TreeState) bool { return serving.DespiteDrain(t) == serving.Switching }
 
 // afterSwitch calls ask when no gateway of a member is being switched. It calls it again if a switch has made it fail.
