@@ -2,8 +2,6 @@ package vhost
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -15,10 +13,14 @@ import (
 const stallTimeout = time.Minute
 
 // watchClock ends the process if the virtual clock stands still, because the test could neither go on nor fail.
+//
+// The watcher runs outside the bubble, so it must take no lock that the bubble can want: the release would disturb a replay.
+// The packages time, os and fmt have such locks. So the caller makes the ticker, and the watcher asks the kernel directly.
 func watchClock(test string, ticks *atomic.Int64) (stop func()) {
 	ended := make(chan struct{})
+	seconds := time.Tick(time.Second)
 	go func() {
-		if awaitStall(ended, ticks) {
+		if awaitStall(ended, seconds, ticks) {
 			panic(fmt.Sprintf("%s: these goroutines stop the virtual clock; a mutex whose holder waits must be a longlock.Mutex\n\n%s",
 				test, busyGoroutines()))
 		}
@@ -28,38 +30,25 @@ func watchClock(test string, ticks *atomic.Int64) (stop func()) {
 
 // awaitStall reports whether the clock has stood still for stallTimeout before the test has ended.
 // It asks the kernel only after a second without a tick, because that costs much on a busy machine.
-func awaitStall(ended <-chan struct{}, ticks *atomic.Int64) bool {
+func awaitStall(ended <-chan struct{}, seconds <-chan time.Time, ticks *atomic.Int64) bool {
 	var still, waitedBefore time.Duration
 	for still < stallTimeout {
 		select {
 		case <-ended:
 			return false
-		case <-time.After(time.Second):
+		case <-seconds:
 		}
 		if ticks.Swap(0) > 0 {
 			still = 0
 			continue
 		}
 
-		waited := waitedForProcessor()
+		waited := waitedForProcessor(ownThreads)
 		starved := max(0, waited-waitedBefore)            // a thread that ends takes its share along
 		still += max(time.Second-starved, time.Second/10) // an endless loop on a busy machine must end, too
 		waitedBefore = waited
 	}
 	return true
-}
-
-// waitedForProcessor returns how long the threads of this process were ready and did not run, or 0 if the kernel does not say.
-func waitedForProcessor() (sum time.Duration) {
-	files, _ := filepath.Glob("/proc/self/task/*/schedstat") // the pattern is valid
-	for _, file := range files {
-		text, _ := os.ReadFile(file) // the thread may have ended
-		var ran, waited time.Duration
-		if _, err := fmt.Sscan(string(text), &ran, &waited); err == nil {
-			sum += waited
-		}
-	}
-	return sum
 }
 
 func busyGoroutines() string {

@@ -58,16 +58,27 @@ func replayKeeps(gp *g) bool {
 		return false
 	}
 	if replay.turn == 0 {
-		replay.foreign++
+		replayCountForeign(gp)
 		replay.turn.set(gp)
 		return false
 	}
 
 	if waker := getg().m.curg; waker != nil && waker != replay.turn.ptr() {
-		replay.foreign++
+		replayCountForeign(gp)
 	}
 	replayEnqueue(gp)
 	return true
+}
+
+// replayCountForeign notes a goroutine that was woken from outside. It names the waker, because that is hard to find later.
+func replayCountForeign(woken *g) {
+	replay.foreign++
+
+	waker := "the runtime"
+	if current := getg().m.curg; current != nil {
+		waker = funcname(findfunc(current.startpc))
+	}
+	println("replay:", waker, "has woken", funcname(findfunc(woken.startpc)), "from", woken.waitreason.String())
 }
 
 func replayEnqueue(gp *g) {
