@@ -34,6 +34,15 @@ type result struct {
 	Timeline string // its digest
 	Counts   map[string]int
 	Elapsed  time.Duration
+	Dump     string // the script and the timeline of a failed run
+}
+
+// showDump logs the dump apart from the reasons of the failure, so that the summary of the tests repeats those.
+func (r result) showDump(t *testing.T) {
+	t.Helper()
+	if r.Dump != "" {
+		t.Log(r.Dump)
+	}
 }
 
 // resultVariable names the file into which a replaying process writes its result.
@@ -73,6 +82,7 @@ func (j job) runSchedules(t *testing.T) {
 				r = j.replay(t, schedule)
 			} else {
 				r = j.runHere(t)
+				r.showDump(t)
 			}
 		})
 	}
@@ -92,7 +102,7 @@ func (j job) finish(t *testing.T, schedule uint64, r result) {
 	}
 }
 
-// runHere runs the script in this process, and shows it with its timeline if the test fails.
+// runHere runs the script in this process.
 func (j job) runHere(t *testing.T) result {
 	o := runScript(t, j.script)
 	timeline := o.timeline.String()
@@ -102,13 +112,14 @@ func (j job) runHere(t *testing.T) result {
 		t.Error("a goroutine was woken from outside the virtual cluster, so this run cannot be repeated")
 	}
 
+	r := result{Name: name, Course: vhost.Course(), Timeline: digestOf(timeline), Counts: o.counts, Elapsed: o.elapsed}
 	if *keep != "" {
 		keepFile(t, j.name+".txt", j.script)
 		keepFile(t, name+".log", timeline)
 	} else if t.Failed() {
-		t.Logf("script:\n%s\ntimeline:\n%s", j.script, timeline)
+		r.Dump = fmt.Sprintf("---- script:\n%s\ntimeline:\n%s", j.script, timeline)
 	}
-	return result{Name: name, Course: vhost.Course(), Timeline: digestOf(timeline), Counts: o.counts, Elapsed: o.elapsed}
+	return r
 }
 
 func digestOf(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
@@ -162,6 +173,7 @@ func (j job) runInOwnProcess(t *testing.T, schedule uint64, run func(*exec.Cmd) 
 	if err != nil && !t.Failed() { // otherwise the output says why the process has ended early
 		t.Error(err)
 	}
+	r.showDump(t)
 	return r
 }
 
