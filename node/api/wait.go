@@ -116,13 +116,16 @@ func (w *waiter) round(asked, ctx context.Context, rev manifest.Revision) (_ *pb
 	var rollout error
 	w.answers, rollout = w.waitMembers(ctx, rev, w.req)
 	w.addStates(asked, w.answers)
+	want := appliedRequest(rev, w.req)
 	for _, a := range w.answers {
-		if want := appliedRequest(rev, w.req); limited(want) {
+		if limited(want) {
 			a.trees, a.tree = ofTree(a.trees, want), "" // all that is left matters
 		}
-		a.noteReturn(w.treesOf(a.member.ID))
 	}
 	w.addArtifacts(w.answers, rev)
+	for _, a := range w.answers {
+		a.noteReturn(ofTree(w.treesOf(a.member.ID), want), uint64(rev))
+	}
 	passOver(w.answers, uint64(rev))
 	res := waitResponse(rev, w.answers, rollout)
 	res.Untested = w.untested()

@@ -25,7 +25,6 @@ type memberAnswer struct {
 	isPassable bool
 	passedOver serving.Condition
 	wasLeftOut atomic.Bool // at some moment of the round, that has held
-	isOutdated bool        // the answer shows a gateway out of service, which has returned since
 	// These come from its last hello, if it has not answered.
 	applied uint64
 	lacks   []string // content that no live member has

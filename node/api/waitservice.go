@@ -76,20 +76,25 @@ func (s *servedTrees) passObstacle(a *memberAnswer, states []*pb.TreeState) *pb.
 	return &pb.Obstacle{Why: "its gateway is out of service", PatienceNs: int64(passPatience)}
 }
 
-// noteReturn compares an answer with the newest states of its member.
+// errReturned means that the answer of a member shows a gateway out of service, which has returned since.
+var errReturned = errors.New("its gateway has returned")
+
+// noteReturn compares an answer with the newest states of its member. It makes the member late if the answer is outdated.
 // A stopped gateway answers at once, and may have been started by the time that the last of the others has answered.
-func (a *memberAnswer) noteReturn(newest []*pb.TreeState) {
+func (a *memberAnswer) noteReturn(newest []*pb.TreeState, rev uint64) {
 	isBack := func(answered *pb.TreeState) bool {
 		now := serving.Of(lists.Named(newest, answered.GetName()))
 		return serving.Of(answered).IsOutOfService() && now != serving.Unknown && !now.IsOutOfService()
 	}
-	a.isOutdated = a.isPassable && slices.ContainsFunc(a.concerned(a.trees), isBack)
+	if a.isPassable && !a.hasSucceeded(rev) && slices.ContainsFunc(a.concerned(a.trees), isBack) {
+		a.err, a.trees, a.artifacts = errReturned, newest, nil
+	}
 }
 
 // hasReturned reports whether the round has stopped waiting for a gateway that is in service again.
 func (a *memberAnswer) hasReturned() bool {
 	wasCutShort := a.wasLeftOut.Load() && isObstacle(a.err) && a.passedOver == serving.Unknown
-	return wasCutShort || a.isOutdated
+	return wasCutShort || errors.Is(a.err, errReturned)
 }
 
 // concerned returns the states of the trees whose hooks matter.

@@ -7,28 +7,60 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-func TestWaitAsksAgainOnlyAGatewayThatHasReturned(t *testing.T) {
-	tree := func(name string, condition serving.Condition) []*pb.TreeState {
-		return []*pb.TreeState{{Name: name, Gateway: &pb.GatewayState{Condition: string(condition)}}}
+// stateOf returns what a node reports of a tree whose gateway is in some condition.
+func stateOf(tree string, condition serving.Condition) []*pb.TreeState {
+	state := &pb.TreeState{Name: tree, Gateway: &pb.GatewayState{Condition: string(condition)}}
+	switch condition {
+	case serving.Stopped, serving.Fails:
+		state.Failed = "the gateway " + condition.Describe()
+	case serving.Drained:
+		state.Gateway = &pb.GatewayState{Condition: string(serving.Serves), Drained: true}
+	default:
 	}
+	return []*pb.TreeState{state}
+}
+
+func TestWaitAsksAgainOnlyAGatewayThatHasReturned(t *testing.T) {
 	cases := map[string]struct {
 		answered serving.Condition
 		newest   []*pb.TreeState
 		want     bool
 	}{
-		"it serves again":      {serving.Stopped, tree("server", serving.Serves), true},
-		"it is back and fails": {serving.Stopped, tree("server", serving.Fails), true},
-		"it is still stopped":  {serving.Stopped, tree("server", serving.Stopped), false},
-		"it is starting":       {serving.Stopped, tree("server", serving.Starting), true},
-		"another tree serves":  {serving.Stopped, tree("other", serving.Serves), false},
-		"it has always served": {serving.Serves, tree("server", serving.Serves), false},
+		"it serves again":             {serving.Stopped, stateOf("server", serving.Serves), true},
+		"it is back and fails":        {serving.Stopped, stateOf("server", serving.Fails), true},
+		"it is still stopped":         {serving.Stopped, stateOf("server", serving.Stopped), false},
+		"it is starting":              {serving.Stopped, stateOf("server", serving.Starting), true},
+		"another tree serves":         {serving.Stopped, stateOf("other", serving.Serves), false},
+		"it has always served":        {serving.Serves, stateOf("server", serving.Serves), false},
+		"it has served while drained": {serving.Drained, stateOf("server", serving.Serves), false},
 	}
 
 	for name, c := range cases {
-		answer := &memberAnswer{isPassable: true, trees: tree("server", c.answered)}
-		answer.noteReturn(c.newest)
+		answer := &memberAnswer{isPassable: true, trees: stateOf("server", c.answered)}
+		answer.noteReturn(c.newest, 7)
 		if got := answer.hasReturned(); got != c.want {
 			t.Errorf("%s: hasReturned is %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+// The timeout may leave no time for another round, so this answer can be the last.
+func TestARoundCallsAReturnedGatewayLate(t *testing.T) {
+	const revision = 7
+	cases := map[serving.Condition]pb.NodeOutcome_State{
+		serving.Starting: pb.NodeOutcome_LATE,
+		serving.Serves:   pb.NodeOutcome_LATE,
+		serving.Stopped:  pb.NodeOutcome_OUT_OF_SERVICE,
+	}
+
+	for newest, want := range cases {
+		served := &memberAnswer{isPassable: true, trees: stateOf("server", serving.Serves)}
+		stopped := &memberAnswer{isPassable: true, trees: stateOf("server", serving.Stopped)}
+		stopped.noteReturn(stateOf("server", newest), revision)
+		passOver([]*memberAnswer{served, stopped}, revision)
+
+		if got, _ := stopped.outcome(revision); got != want {
+			t.Errorf("a stopped gateway that now %s counts as %s, want %s", newest.Describe(), got, want)
 		}
 	}
 }
