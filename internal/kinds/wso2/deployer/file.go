@@ -104,6 +104,9 @@ type refusal struct {
 	Ran       string `json:"ran,omitempty"`       // the digest of that version before it was written back, if it is known
 	Silent    bool   `json:"silent,omitempty"`    // the line about a CAR has not come in time (silence.go)
 
+	// Answers is file.Open from before the refusal. The wait for a write-back goes on from there.
+	Answers time.Time `json:"answers,omitzero"`
+
 	Cause string `json:"cause,omitempty"` // as in artifact.Item; set if the gateway has left out a service (leftout.go)
 
 	// These belong to a CAR (retries.go).

@@ -319,6 +319,7 @@ func (l *Ledger) missedByPoll(p manifest.Path, f *file) {
 
 func (f *file) refuse(r refusal) {
 	r.Digest = f.Digest
+	r.Answers = f.Open
 	f.Refusal = &r
 	f.Open = time.Time{}
 	f.Poll.dequeue()
@@ -351,7 +352,7 @@ func (l *Ledger) restoring(p manifest.Path, at time.Time) {
 	f.Memory = present
 
 	// Commands wait for the write, because it would overwrite a quick correction.
-	f.Open = cmp.Or(f.Open, f.Noticed, l.in.Now)
+	f.Open = cmp.Or(f.Open, f.Refusal.Answers, f.Noticed, l.in.Now)
 	if l.wasJustWritten(p, at) {
 		f.Refusal.Digest = ""
 		f.WriteBack.For = ""

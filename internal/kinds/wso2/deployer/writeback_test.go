@@ -70,6 +70,42 @@ func TestEachInterleavingOfAWriteBack(t *testing.T) {
 	}
 }
 
+// A command waits for the changes that were found before it began. One of them has no answer until the write-back is there.
+func TestAWriteBackIsAwaitedSinceTheOldestOpenChange(t *testing.T) {
+	const file = "proxy-services/p"
+	p := pathOf(file)
+	s := running(t, "2.6.0", file)
+	awaited := func() time.Time { return s.ledger.Report(s.committedAt).Awaited }
+
+	s.place("v2", file)
+	s.step()
+	oldest := s.now
+
+	s.now = s.now.Add(time.Second)
+	s.place(apim.Missing, file)
+	s.step()
+
+	s.now = s.now.Add(2 * time.Second)
+	for _, event := range []Event{Failed, Restoring} {
+		e := Entry{Event: event, At: s.now, Tenant: SuperTenant, Kind: "proxy-services", Name: "p"}
+		e.File, e.Error = s.Path("server/"+string(p)), "no class"
+		s.parser.add(e)
+	}
+	s.step()
+	s.want(file, artifact.Pending, 0, "about to write the running version back")
+	if got := awaited(); !got.Equal(oldest) {
+		t.Errorf("before the write-back, a change of %s is awaited, want %s", got, oldest)
+	}
+
+	s.now = s.now.Add(300 * time.Millisecond)
+	s.set(p, apim.Reprint+contentOf(file, "v1"), true)
+	s.step()
+	s.want(file, artifact.Refused, 0)
+	if got := awaited(); !got.IsZero() {
+		t.Errorf("after the write-back, a change of %s is still awaited", got)
+	}
+}
+
 func TestACommittedWriteBackStillFailsItsCommand(t *testing.T) {
 	p := pathOf("proxy-services/p")
 	s := running(t, "2.6.0", "proxy-services/p")
