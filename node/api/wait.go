@@ -123,8 +123,10 @@ func (w *waiter) round(asked, ctx context.Context, rev manifest.Revision) (_ *pb
 		}
 	}
 	w.addArtifacts(w.answers, rev)
-	for _, a := range w.answers {
-		a.noteReturn(ofTree(w.treesOf(a.member.ID), want), uint64(rev))
+	if isTakenBack := rolloutOutcome(rollout).GetTakenBackBy() != 0; !isTakenBack { // a late member would hide that result
+		for _, a := range w.answers {
+			a.noteReturn(ofTree(w.treesOf(a.member.ID), want), uint64(rev))
+		}
 	}
 	passOver(w.answers, uint64(rev))
 	res := waitResponse(rev, w.answers, rollout)

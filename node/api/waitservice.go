@@ -86,7 +86,7 @@ func (a *memberAnswer) noteReturn(newest []*pb.TreeState, rev uint64) {
 		now := serving.Of(lists.Named(newest, answered.GetName()))
 		return serving.Of(answered).IsOutOfService() && now != serving.Unknown && !now.IsOutOfService()
 	}
-	if a.isPassable && !a.hasSucceeded(rev) && slices.ContainsFunc(a.concerned(a.trees), isBack) {
+	if !a.hasSucceeded(rev) && slices.ContainsFunc(a.concerned(a.trees), isBack) {
 		a.err, a.trees, a.artifacts = errReturned, newest, nil
 	}
 }
@@ -158,33 +158,6 @@ func (s *localService) waitLoadedHere(ctx context.Context, id cluster.NodeID, wa
 		return nil, err
 	}
 	return s.cfg.Trees.FreshStates(ctx), diverged(s.cfg.Diverged)
-}
-
-// hearApplied is askApplied for a member whose heartbeats carry the answer. It also waits for a gateway that is on its way.
-// It returns states only if a gateway is out of service, so that the round can notice its return. Otherwise the round asks for them.
-func (s *localService) hearApplied(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
-	isOnItsWay := func(t *pb.TreeState) bool { return serving.Of(t).IsOnItsWay() }
-	isOutOfService := func(t *pb.TreeState) bool { return serving.Of(t).IsOutOfService() }
-	isSettled := func() bool {
-		return !s.cfg.Peers.Alive(id) || !slices.ContainsFunc(ofTree(s.treesOf(id), want), isOnItsWay)
-	}
-
-	for {
-		if err := s.cfg.Peers.WaitApplied(ctx, id, manifest.Revision(want.GetRevision())); err != nil {
-			return nil, err
-		}
-		if isSettled() {
-			break
-		}
-		if err := await.Poll(ctx, obstacleInterval, isSettled); err != nil {
-			return nil, err
-		}
-	}
-
-	if states := s.treesOf(id); slices.ContainsFunc(ofTree(states, want), isOutOfService) {
-		return states, nil
-	}
-	return nil, nil
 }
 
 func isSwitching(t *pb.TreeState) bool { return serving.DespiteDrain(t) == serving.Switching }

@@ -36,7 +36,7 @@ func TestWaitAsksAgainOnlyAGatewayThatHasReturned(t *testing.T) {
 	}
 
 	for name, c := range cases {
-		answer := &memberAnswer{isPassable: true, trees: stateOf("server", c.answered)}
+		answer := &memberAnswer{trees: stateOf("server", c.answered)}
 		answer.noteReturn(c.newest, 7)
 		if got := answer.hasReturned(); got != c.want {
 			t.Errorf("%s: hasReturned is %t, want %t", name, got, c.want)
