@@ -134,7 +134,9 @@ func (w *waiter) round(asked, ctx context.Context, rev manifest.Revision) (_ *pb
 	if rollout == nil && len(res.GetUntested()) == 0 {
 		res.Untested = w.unconfirmedTrials(w.answers, rev)
 	}
-	if (len(res.GetLate()) > 0 || rollout != nil) && !w.cfg.Log.Quorum() {
+	hasFailed := len(res.GetLate()) > 0 || rollout != nil
+	isRepeated := slices.ContainsFunc(w.answers, (*memberAnswer).hasReturned)
+	if hasFailed && !isRepeated && !w.cfg.Log.Quorum() {
 		return nil, w.noQuorum()
 	}
 	for _, t := range w.concerned(w.cfg.Trees.All()) {

@@ -15,7 +15,7 @@ import (
 // This file waits for a member whose heartbeats carry the answer, because it is an observer or this node is one.
 
 // hearApplied is askApplied for such a member.
-// It returns states only if a gateway is out of service, so that the round can notice its return. Otherwise the round asks for them.
+// It returns states only if a gateway is stopped, so that the round can notice its start. Otherwise the round asks for them.
 func (s *localService) hearApplied(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
 	paths, err := parsePaths(want.GetPaths())
 	if err != nil {
@@ -29,8 +29,7 @@ func (s *localService) hearApplied(ctx context.Context, id cluster.NodeID, want 
 		return nil, err
 	}
 
-	isOutOfService := func(t *pb.TreeState) bool { return serving.Of(t).IsOutOfService() }
-	if states := s.treesOf(id); slices.ContainsFunc(ofTree(states, want), isOutOfService) {
+	if states := s.treesOf(id); slices.ContainsFunc(ofTree(states, want), hasStoppedGateway) {
 		return states, nil
 	}
 	return nil, nil

@@ -84,6 +84,7 @@ func TestWaitFollowsTheGatewayOfAnObserver(t *testing.T) {
 		observed
 		path     string
 		want     pb.NodeOutcome_State
+		reason   pb.NodeOutcome_Reason
 		isAtOnce bool
 	}{
 		"it serves": {
@@ -105,6 +106,18 @@ func TestWaitFollowsTheGatewayOfAnObserver(t *testing.T) {
 		"it is started before the other one answers": {
 			observed: observed{first: state(serving.Stopped), later: state(serving.Serves), steadyNeeds: 2 * observedChange},
 			want:     pb.NodeOutcome_APPLIED,
+		},
+		"it is started and drained before the other one answers": {
+			observed: observed{first: state(serving.Stopped), later: state(serving.Drained), steadyNeeds: 2 * observedChange},
+			want:     pb.NodeOutcome_APPLIED,
+		},
+		"its drain ends, and it fails before the other one answers": {
+			observed: observed{first: state(serving.Drained), later: state(serving.Fails), steadyNeeds: 2 * observedChange},
+			want:     pb.NodeOutcome_APPLIED, reason: pb.NodeOutcome_HOOK_FAILED,
+		},
+		"it stays stopped": {
+			observed: observed{first: state(serving.Stopped), later: state(serving.Stopped)},
+			want:     pb.NodeOutcome_APPLIED, reason: pb.NodeOutcome_HOOK_FAILED, isAtOnce: true,
 		},
 		"a challenge of ACME needs only the file": {
 			observed: observed{first: state(serving.Starting), later: state(serving.Serves)},
@@ -128,8 +141,8 @@ func TestWaitFollowsTheGatewayOfAnObserver(t *testing.T) {
 				}
 
 				got := lists.Named(res.GetNodes(), "changing")
-				if got.GetState() != c.want || got.GetReason() != pb.NodeOutcome_NONE {
-					t.Errorf("the outcome is %s, want %s", got, c.want)
+				if got.GetState() != c.want || got.GetReason() != c.reason {
+					t.Errorf("the outcome is %s, want %s with the reason %s", got, c.want, c.reason)
 				}
 				if took := time.Since(begun); (took < observedChange) != c.isAtOnce {
 					t.Errorf("the wait has taken %s, and the observer has changed after %s", took, observedChange)

@@ -82,14 +82,24 @@ var errReturned = errors.New("its gateway has returned")
 // noteReturn compares an answer with the newest states of its member. It makes the member late if the answer is outdated.
 // A stopped gateway answers at once, and may have been started by the time that the last of the others has answered.
 func (a *memberAnswer) noteReturn(newest []*pb.TreeState, rev uint64) {
-	isBack := func(answered *pb.TreeState) bool {
-		now := serving.Of(lists.Named(newest, answered.GetName()))
-		return serving.Of(answered).IsOutOfService() && now != serving.Unknown && !now.IsOutOfService()
-	}
-	if !a.hasSucceeded(rev) && slices.ContainsFunc(a.concerned(a.trees), isBack) {
-		a.err, a.trees, a.artifacts = errReturned, newest, nil
+	isOutdated := func(answered *pb.TreeState) bool { return isBack(answered, lists.Named(newest, answered.GetName())) }
+	if !a.hasSucceeded(rev) && slices.ContainsFunc(a.concerned(a.trees), isOutdated) {
+		a.err, a.trees = errReturned, newest
 	}
 }
+
+// isBack reports whether the gateway of a tree has been started, or is in service again.
+func isBack(was, now *pb.TreeState) bool {
+	if serving.Of(now) == serving.Unknown {
+		return false
+	}
+
+	isStarted := hasStoppedGateway(was) && !hasStoppedGateway(now)
+	isInService := serving.Of(was).IsOutOfService() && !serving.Of(now).IsOutOfService()
+	return isStarted || isInService
+}
+
+func hasStoppedGateway(t *pb.TreeState) bool { return serving.DespiteDrain(t) == serving.Stopped }
 
 // hasReturned reports whether the round has stopped waiting for a gateway that is in service again.
 func (a *memberAnswer) hasReturned() bool {

@@ -29,6 +29,7 @@ func TestWaitAsksAgainOnlyAGatewayThatHasReturned(t *testing.T) {
 		"it serves again":             {serving.Stopped, stateOf("server", serving.Serves), true},
 		"it is back and fails":        {serving.Stopped, stateOf("server", serving.Fails), true},
 		"it is still stopped":         {serving.Stopped, stateOf("server", serving.Stopped), false},
+		"it is back, and drained":     {serving.Stopped, stateOf("server", serving.Drained), true},
 		"it is starting":              {serving.Stopped, stateOf("server", serving.Starting), true},
 		"another tree serves":         {serving.Stopped, stateOf("other", serving.Serves), false},
 		"it has always served":        {serving.Serves, stateOf("server", serving.Serves), false},
@@ -62,5 +63,16 @@ func TestARoundCallsAReturnedGatewayLate(t *testing.T) {
 		if got, _ := stopped.outcome(revision); got != want {
 			t.Errorf("a stopped gateway that now %s counts as %s, want %s", newest.Describe(), got, want)
 		}
+	}
+}
+
+func TestAReturnKeepsTheRefusalsOfAnAnswer(t *testing.T) {
+	refusal := &pb.NodeArtifact{Tree: "server", Fails: true}
+	answer := &memberAnswer{trees: stateOf("server", serving.Drained), artifacts: []*pb.NodeArtifact{refusal}}
+	answer.noteReturn(stateOf("server", serving.Serves), 7)
+
+	res := waitResponse(7, []*memberAnswer{answer}, nil)
+	if got := res.GetArtifacts(); len(got) != 1 || got[0] != refusal {
+		t.Errorf("the response has the artifacts %v, want the refusal", got)
 	}
 }
