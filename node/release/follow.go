@@ -268,13 +268,14 @@ func (g *Gate) awaitsAnswer() bool {
 	return g.facts.Log.Rollout != nil && (unseen || f.report.Pending > 0)
 }
 
-// runsUncommitted reports whether the gateway has loaded a new file that is on its way into a rollout. The files on trial may need it,
-// so they do not go on without it. The caller holds the lock.
-func (g *Gate) runsUncommitted() bool {
-	view := g.facts.Log
-	return view.Rollout != nil && slices.ContainsFunc(g.facts.Disk.Moving, func(p manifest.Path) bool {
-		_, runs := g.following.report.Running[p]
-		return runs && view.Manifest.Entry(p).Absent()
+// loadsUncommitted reports whether the gateway runs or is about to load a new file that is on its way into a rollout.
+// The files on trial may need it, so they do not go on without it. The caller holds the lock.
+func (g *Gate) loadsUncommitted() bool {
+	view, disk, report := g.facts.Log, g.facts.Disk, g.following.report
+	return view.Rollout != nil && slices.ContainsFunc(disk.Moving, func(p manifest.Path) bool {
+		_, runs := report.Running[p]
+		isAwaited := slices.Contains(report.FirstAwaited, p) && !slices.Contains(disk.Busy, p) // an upload may take any time
+		return (runs || isAwaited) && view.Manifest.Entry(p).Absent()
 	})
 }
 

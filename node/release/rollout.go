@@ -71,7 +71,7 @@ func (g *Gate) Health() (h Health) {
 		h.Busy = g.awaitsAnswer()
 		h.Failed = g.refusalOnTrial()
 	}
-	h.Trial.Inexact = h.Trial.Inexact || g.runsUncommitted()
+	h.Trial.Inexact = h.Trial.Inexact || g.loadsUncommitted()
 	h.AsksForTurn = g.asksForTurn()
 	h.Held = g.hold != nil && (g.hold.Deployment == nil || g.hold.Deployment.Phase == deploy.Open)
 	if g.refused != nil {
