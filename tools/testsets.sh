@@ -39,7 +39,8 @@ in_process_tests() {
   all_tests "${packages[@]}"
 }
 
-medium_in_process() { in_process_tests | awk -F: '$3 == "medium" { print $2 }'; }
+# in_process_of MARK prints the names of those tests whose mark matches a regular expression.
+in_process_of() { in_process_tests | awk -F: -v mark="^($1)\$" '$3 ~ mark { print $2 }'; }
 
 # packages_with prints the packages that have one of the tests on the standard input.
 # `go test -skip` knows only names, so a test shares the size of a medium one with its name in another package.

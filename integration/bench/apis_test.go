@@ -12,7 +12,7 @@ import (
 // Work that grows with the square of the APIs becomes sixteen times as much, and linear work four times.
 // The count is that of the statements that the daemons have run, so it hardly depends on the machine.
 //
-//test:medium
+//test:large counts
 func TestWorkGrowsInProportionToTheAPIs(t *testing.T) {
 	const few, factor, allowed = 500, 4, 7
 

@@ -105,7 +105,7 @@ func (s *story) check(t *testing.T, known []ground) (synced, shared total) {
 	return synced, shared
 }
 
-//test:medium
+//test:large models
 func TestStories(t *testing.T) {
 	names, all := storiesIn(t, chosenDir)
 	known := knownFailures(t)
