@@ -127,7 +127,7 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-//test:medium
+//test:large models
 func TestAMadeUpKind(t *testing.T) {
 	gatesync := buildWithBeacon(t)
 	t.Run("gets a check, a reload and a trial", func(t *testing.T) { testRelease(t, gatesync) })

@@ -126,7 +126,7 @@ func TestStories(t *testing.T) {
 
 // The stories that the generator has found, and whose faults are cured, keep passing.
 //
-//test:medium
+//test:large models
 func TestCuredStories(t *testing.T) {
 	names, all := storiesIn(t, curedDir)
 	for i, s := range all {
