@@ -13,7 +13,7 @@ TOOLS       := $(CURDIR)/.tools
 # The name depends on the pinned versions, not on the age of a file, so that a fresh clone can reuse the tools.
 TOOLS_STAMP := $(TOOLS)/stamp-$(firstword $(shell cat tools/go.mod tools/go.sum | cksum))
 # The last release, and the earlier ones whose Go API is promised. integration/release_test.go lists all releases.
-RELEASE     := bd4e6223b677e05b70a97b563c2e9e73e9e40768
+RELEASE     := 8e728c14f2023595776014118c5302414034283b
 EARLIER     := c156743f3c3f176e36300e3ca6b2736ca3ad139e 700aa5aea3e716c3a0ba25cadc9489709673b8f3 9695d99d41cb675965d61a26aed984206a85a8a8 d6a463f43c2c3244ef0a07fc9ba4ee9abbd0afd7 5d4a65de4419274e785702ae228c4418a4b74014 390fb1e5da5abdcb4c981b1c51362b80ced2c296 67e5da0caaa46e1c39a00c064fe0d926fa20147d
 # golangci-lint is installed by its own go.mod, so that its many dependencies stay out of tools/go.mod.
 GOLANGCI_VERSION := v2.12.2

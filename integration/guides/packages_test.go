@@ -40,7 +40,7 @@ type lifeCycleStep struct{ name, script string }
 //test:large packages
 func TestPackageLifeCycle(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"67e5da0c", "390fb1e5", "5d4a65de", "d6a463f4", "9695d99d", "700aa5ae", "c156743f", "bd4e6223"} {
+	for _, release := range []string{"67e5da0c", "390fb1e5", "5d4a65de", "d6a463f4", "9695d99d", "700aa5ae", "c156743f", "bd4e6223", "8e728c14"} {
 		t.Run(release, func(t *testing.T) { packageLifeCycle(t, release) })
 	}
 }

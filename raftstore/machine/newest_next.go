@@ -13,11 +13,11 @@ import (
 // are then part of format.go.
 
 // messagesNameFormat makes each commit name the format under which it was applied.
-const messagesNameFormat feature = 10
+const messagesNameFormat feature = 11
 
 func (s *state) worded(c manifest.Commit) manifest.Commit {
 	if s.has(messagesNameFormat) {
-		c.Message += "[format 10]"
+		c.Message += "[format 11]"
 	}
 	return c
 }

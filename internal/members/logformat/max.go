@@ -3,4 +3,4 @@
 package logformat
 
 // Max is the newest format that this build understands.
-const Max = 9
+const Max = 10
