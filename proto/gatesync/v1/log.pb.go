@@ -1821,7 +1821,7 @@ type SnapshotHeader struct {
 	AlsoTrusted   *Authority             `protobuf:"bytes,40,opt,name=also_trusted,json=alsoTrusted,proto3" json:"also_trusted,omitempty"`     // the second CA during a replacement
 	Incarnation   uint64                 `protobuf:"varint,20,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                       // 0: the first
 	TargetEpochs  uint64                 `protobuf:"varint,80,opt,name=target_epochs,json=targetEpochs,proto3" json:"target_epochs,omitempty"` // the highest epoch of a pusher so far
-	Forgotten     []*Member              `protobuf:"bytes,210,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                           // with an own PKI: ids and names of the latest forgotten members
+	Forgotten     []*Member              `protobuf:"bytes,210,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                           // the latest forgotten members; before format 10 only with an own PKI
 	Rules         *ClusterRules          `protobuf:"bytes,360,opt,name=rules,proto3" json:"rules,omitempty"`
 	RuleChanges   []*RuleChange          `protobuf:"bytes,361,rep,name=rule_changes,json=ruleChanges,proto3" json:"rule_changes,omitempty"` // the oldest first
 	Locks         []*Lock                `protobuf:"bytes,900,rep,name=locks,proto3" json:"locks,omitempty"`                                // by name

@@ -1162,6 +1162,7 @@ type Member struct {
 	Standby       bool                   `protobuf:"varint,200,opt,name=standby,proto3" json:"standby,omitempty"`                                  // an observer only because Raft had no free seat (since format 5)
 	SucceedsVoter bool                   `protobuf:"varint,220,opt,name=succeeds_voter,json=succeedsVoter,proto3" json:"succeeds_voter,omitempty"` // it has taken the place of a voter (since format 5)
 	Trees         *MemberTrees           `protobuf:"bytes,1200,opt,name=trees,proto3" json:"trees,omitempty"`                                      // absent until the member has named them
+	Key           string                 `protobuf:"bytes,1500,opt,name=key,proto3" json:"key,omitempty"`                                          // SHA-256 of its public key in hex; empty with an own PKI (since format 10)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1285,6 +1286,13 @@ func (x *Member) GetTrees() *MemberTrees {
 		return x.Trees
 	}
 	return nil
+}
+
+func (x *Member) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
 }
 
 // MemberTrees names all trees that a member has. Since format 8.
@@ -1443,7 +1451,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\n" +
 	"CommitLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06holder\x18\x02 \x01(\tR\x06holder\"\xf4\x02\n" +
+	"\x06holder\x18\x02 \x01(\tR\x06holder\"\x87\x03\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1457,7 +1465,8 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\bfollower\x18< \x01(\bR\bfollower\x12\x19\n" +
 	"\astandby\x18\xc8\x01 \x01(\bR\astandby\x12&\n" +
 	"\x0esucceeds_voter\x18\xdc\x01 \x01(\bR\rsucceedsVoter\x12/\n" +
-	"\x05trees\x18\xb0\t \x01(\v2\x18.gatesync.v1.MemberTreesR\x05trees\"7\n" +
+	"\x05trees\x18\xb0\t \x01(\v2\x18.gatesync.v1.MemberTreesR\x05trees\x12\x11\n" +
+	"\x03key\x18\xdc\v \x01(\tR\x03key\"7\n" +
 	"\vMemberTrees\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05namesB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
