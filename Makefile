@@ -116,8 +116,9 @@ fuzz: ## all fuzz targets, FUZZTIME=10s each; FUZZ=regexp chooses
 soak: ## the long forms of the tests that search, GATESYNC_SOAK=<duration> (an hour) of real processes; ends with the result of each
 	@tools/soak '$(MAKE)' soak-steps soak-sim soak-virtual soak-stories soak-properties soak-fuzz soak-churn soak-procs soak-tree
 
-soak-steps: ## a power cut and a failure at every step of a change; as root
+soak-steps: ## a power cut and a failure at every step of a change, the power cuts also under FUSE; as root
 	GATESYNC_LONG=1 go test -count=1 -timeout 0 -run 'PowerCut|StepFails' $(TESTFLAGS) ./syncer ./blob ./raftstore
+	GATESYNC_LONG=1 GATESYNC_POWERCUT=fuse go test -count=1 -timeout 0 -run PowerCut $(TESTFLAGS) ./syncer ./blob ./raftstore
 
 soak-properties: ## the small tests, with a new seed and thirty times the cases for each property
 	RAPID_SEED=0 RAPID_CHECKS=3000 $(MAKE) test TESTFLAGS='-count=1 -timeout 0'

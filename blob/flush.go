@@ -207,7 +207,7 @@ func (s *Store) syncFiles(all []manifest.Digest) map[manifest.Digest]error {
 		}
 	}
 	var err error
-	each := len(all) < syncfsFrom || !vfs.SyncFSReportsErrors()
+	each := len(all) < syncfsFrom || !vfs.CanFlushTogether(s.tmp)
 	if !each {
 		err = s.disk.syncfs(s.tmp)
 	}

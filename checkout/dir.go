@@ -59,6 +59,8 @@ type Dir struct {
 	stage *os.Root
 	dirs  []dirMode // in the order of Put: parents first
 	names access.Names
+
+	flushTogether bool // one syncfs replaces the flush of each file and directory
 }
 
 type dirMode struct {
@@ -93,6 +95,7 @@ func (d *Dir) open() (err error) {
 	if d.self, err = d.root.Open("."); err != nil {
 		return err
 	}
+	d.flushTogether = vfs.CanFlushTogether(d.self)
 	// On a file system without locks, the move detects a second process at the latest.
 	if err := unix.Flock(int(d.self.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
 		return &BusyError{d.path}
@@ -167,10 +170,10 @@ func (d *Dir) putFile(p manifest.Path, e manifest.Entry, content io.Reader) (err
 	// Gateways compare times. With the tree's own times they need not deploy again.
 	// Tomcat ignores a changed file whose time is in the future.
 	at := time.Unix(0, min(e.MTime, time.Now().UnixNano()))
-	if err := d.stage.Chtimes(string(p), at, at); err != nil || vfs.SyncFSReportsErrors() {
+	if err := d.stage.Chtimes(string(p), at, at); err != nil || d.flushTogether {
 		return err
 	}
-	return f.Sync() // the flush of the whole file system would not report an error
+	return f.Sync()
 }
 
 // copySparse copies content to f and h, and leaves long runs of zeros as holes in f.
@@ -203,7 +206,7 @@ func (d *Dir) Commit() error {
 	}
 	// The modes come last, because a read-only directory cannot be filled or moved.
 	for _, dm := range slices.Backward(d.dirs) {
-		if err := oldkernel.Chmod(d.root, string(dm.path), dm.mode); err != nil {
+		if err := d.finishDir(dm); err != nil {
 			return err
 		}
 	}
@@ -211,6 +214,19 @@ func (d *Dir) Commit() error {
 		return err
 	}
 	return errors.Join(d.flush(), d.close())
+}
+
+// finishDir gives a directory its mode, and flushes it unless syncfs does that.
+func (d *Dir) finishDir(dm dirMode) error {
+	if d.flushTogether {
+		return oldkernel.Chmod(d.root, string(dm.path), dm.mode)
+	}
+
+	dir, err := d.root.Open(string(dm.path)) // its mode may not allow that afterwards
+	if err != nil {
+		return err
+	}
+	return errors.Join(oldkernel.Chmod(d.root, string(dm.path), dm.mode), dir.Sync(), dir.Close())
 }
 
 func (d *Dir) moveAll() error {
@@ -231,10 +247,14 @@ func (d *Dir) moveAll() error {
 	return nil
 }
 
-// flush makes everything on the file system durable, and returns an error if a write
+// flush makes everything durable that was not flushed by itself, and returns an error if a write
 // has failed.
 func (d *Dir) flush() error {
-	if err := oldkernel.Syncfs(int(d.self.Fd())); err != nil {
+	flush := d.self.Sync
+	if d.flushTogether {
+		flush = func() error { return vfs.Control(d.self, oldkernel.Syncfs) }
+	}
+	if err := flush(); err != nil {
 		return fmt.Errorf("flush %s: %w", d.path, err)
 	}
 	return nil

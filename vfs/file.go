@@ -183,14 +183,8 @@ func (w *wfile) Stat() (Stat, error) {
 	return st.on(w.host), err
 }
 
-// Close implements WFile. Kernels whose SyncFS does not report failed writes need a
-// flush of each file, and this is the last moment at which the file is known.
-func (w *wfile) Close() error {
-	if SyncFSReportsErrors() {
-		return w.file.Close()
-	}
-	return errors.Join(w.file.Sync(), w.file.Close())
-}
+// Close implements WFile.
+func (w *wfile) Close() error { return w.file.Close() }
 
 func statFile(f *os.File) (st Stat, err error) {
 	err = Control(f, func(fd int) (err error) { st, err = fstat(fd); return err })

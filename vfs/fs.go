@@ -131,7 +131,7 @@ type Flusher interface {
 	// SyncFile flushes the content and metadata of a regular file.
 	SyncFile(p manifest.Path) error
 	// SyncFS flushes the whole file system of the root. That is cheaper than many calls of
-	// SyncFile. It reports failed writes only if SyncFSReportsErrors does.
+	// SyncFile. Without Capabilities.FlushTogether it may flush nothing. It leaves out other mounts inside the tree.
 	SyncFS() error
 }
 
@@ -231,6 +231,8 @@ type Capabilities struct {
 	Exchange bool // RENAME_EXCHANGE; without it Exchange is ErrNoExchange
 	Leases   bool // read leases on files of our own
 	Reflink  bool // FICLONE: copies that share their blocks
+	// FlushTogether is set if SyncFS can be relied on, see CanFlushTogether.
+	FlushTogether bool
 	// GroupWrite is set for a root on a shared mount that belongs to another user, and to which the daemon
 	// writes as a member of its group. The daemon cannot give files to that user.
 	GroupWrite bool

@@ -122,6 +122,7 @@ func OpenRoot(path string, o Options) (*Root, error) {
 		_ = r.Close()
 		return nil, fmt.Errorf("try out the staging directory %s: %w", r.stage.name, err)
 	}
+	r.caps.FlushTogether = r.root.do(checkSyncfs) == nil
 	if !r.mount.Local() && os.Geteuid() != 0 {
 		st, err := r.root.stat()
 		r.caps.GroupWrite = err == nil && int(st.UID) != os.Geteuid() && st.Mode&0o020 != 0

@@ -26,7 +26,7 @@ const (
 // goroutine of the applier calls its methods.
 type fillPool struct {
 	a         *applier
-	flushEach bool // the files are few; otherwise one syncfs flushes them all
+	flushEach bool // otherwise one syncfs flushes them all
 	files     []*stagedFile
 	queue     chan *stagedFile
 	running   sync.WaitGroup
@@ -47,7 +47,8 @@ func (a *applier) startFilling(jobs []*stepJob) *fillPool {
 			count, largest = count+1, max(largest, j.step.New.Entry.Size)
 		}
 	}
-	f := &fillPool{a: a, flushEach: count <= fewSyncs, queue: make(chan *stagedFile, fillQueue)}
+	flushEach := count <= fewSyncs || !a.fs.Capabilities().FlushTogether
+	f := &fillPool{a: a, flushEach: flushEach, queue: make(chan *stagedFile, fillQueue)}
 	for range min(count, fillers) {
 		f.running.Go(func() {
 			buf := make([]byte, min(copyChunk, largest))

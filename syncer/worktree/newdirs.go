@@ -64,8 +64,7 @@ func (t *Target) StageNewDirs(dir string, steps []loop.Step) (*NewDirs, error) {
 	n.writers.SetLimit(fillers)
 	t.newDirs = n
 	// For a few files, flushing the whole file system costs more than it saves.
-	if len(steps) <= fewSyncs || !vfs.SyncFSReportsErrors() ||
-		!slices.ContainsFunc(steps, func(st loop.Step) bool { return st.Op == loop.PutDir }) {
+	if len(steps) <= fewSyncs || !slices.ContainsFunc(steps, func(st loop.Step) bool { return st.Op == loop.PutDir }) {
 		return n, nil
 	}
 	g, done, err := t.tree.root.Borrow()
@@ -73,7 +72,7 @@ func (t *Target) StageNewDirs(dir string, steps []loop.Step) (*NewDirs, error) {
 		return nil, err
 	}
 	defer done()
-	if t.tree.hasRoomTwice(g.FS, steps) && os.Mkdir(dir, 0o700) == nil {
+	if g.FS.Capabilities().FlushTogether && t.tree.hasRoomTwice(g.FS, steps) && os.Mkdir(dir, 0o700) == nil {
 		steps = slices.Clone(steps)
 		loop.Arrange(steps, t.order)
 		for i, list := range findWholeDirs(steps) {

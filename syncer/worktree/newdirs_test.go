@@ -91,8 +91,13 @@ func (f *newDirsFixture) check(errs ...error) {
 }
 
 func openNewDirsFixture(t *testing.T, files int) *newDirsFixture {
-	if !vfs.SyncFSReportsErrors() {
-		t.Skip("this kernel needs a flush of each file")
+	disk, err := os.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer disk.Close()
+	if !vfs.CanFlushTogether(disk) {
+		t.Skip("this kernel or file system needs a flush of each file")
 	}
 	f := &newDirsFixture{T: t, dir: t.TempDir(), steps: stepsFor("a/ b/")}
 	for i := range files {

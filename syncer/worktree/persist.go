@@ -3,7 +3,6 @@ package worktree
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"log/slog"
 	"slices"
 	"sync"
@@ -183,7 +182,7 @@ func (p *persister) flushTree(jobs []Job) {
 	if !slices.ContainsFunc(jobs, func(j Job) bool { return j.Joined || j.Opened }) {
 		return
 	}
-	if err := p.root.use(vfs.FS.SyncFS); err != nil {
+	if err := p.root.use(syncTree); err != nil {
 		p.logger.Warn("cannot flush the tree, so a power cut may bring back files that were removed from it", "err", err)
 	}
 }
@@ -222,37 +221,6 @@ func (p *persister) flush(ctx context.Context, jobs []Job) {
 			}
 			return failed != nil
 		})
-	}
-}
-
-// syncPaths flushes few files and directories one by one, and many with one
-// syncfs. Files that do not exist any more need no flush.
-func syncPaths(root vfs.Flusher, files, dirs map[manifest.Path]error) error {
-	if len(files)+len(dirs) > fewSyncs && vfs.SyncFSReportsErrors() {
-		return root.SyncFS()
-	}
-	for f := range files {
-		err := root.SyncFile(f)
-		if errors.Is(err, fs.ErrPermission) { // its mode does not let this process open it
-			err = root.SyncFS()
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, vfs.ErrNotRegular) {
-			files[f] = err
-		}
-	}
-	for d := range dirs {
-		dirs[d] = syncNearest(root, d)
-	}
-	return nil
-}
-
-// syncNearest flushes a directory. If it is gone, that is recorded in the nearest one above it.
-func syncNearest(root vfs.Flusher, dir manifest.Path) error {
-	for ; ; dir = dir.Dir() {
-		err := root.SyncDir(dir)
-		if dir == "" || !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, vfs.ErrNotDir) {
-			return err
-		}
 	}
 }
 

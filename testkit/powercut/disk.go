@@ -23,6 +23,7 @@ type Disk struct {
 	quiet sync.RWMutex
 	cuts  int
 	image string
+	ext4  string // where the image is mounted; Path, unless FUSE lies between them
 	saved string // the file of the last snapshot, or ""
 }
 
@@ -42,19 +43,44 @@ func Need(tb testing.TB) {
 }
 
 // New creates an empty disk, which is removed at the end of the test.
+// With GATESYNC_POWERCUT=fuse it is the same as NewFUSE.
 func New(tb testing.TB) *Disk {
+	tb.Helper()
+	return newDisk(tb, os.Getenv("GATESYNC_POWERCUT") == "fuse")
+}
+
+// NewFUSE is New for a disk that is reached through a FUSE daemon. The kernel passes fsync on to it, but not syncfs.
+func NewFUSE(tb testing.TB) *Disk {
+	tb.Helper()
+	return newDisk(tb, true)
+}
+
+func newDisk(tb testing.TB, fuse bool) *Disk {
 	tb.Helper()
 	Need(tb)
 	d := &Disk{tb: tb, dir: tb.TempDir()}
 	d.Path, d.image = filepath.Join(d.dir, "disk"), filepath.Join(d.dir, "image")
 	d.must(os.Mkdir(d.Path, 0o755))
+	d.ext4 = d.Path
+	if fuse {
+		if _, err := exec.LookPath("bindfs"); err != nil {
+			tb.Skip("needs the Debian package bindfs")
+		}
+		d.ext4 = filepath.Join(d.dir, "ext4")
+		d.must(os.Mkdir(d.ext4, 0o755))
+	}
+
 	f, err := os.Create(d.image)
 	d.must(err)
 	d.must(f.Truncate(size))
 	d.must(f.Close())
 	d.run("mkfs.ext4", "-q", "-F", "-m", "0", d.image)
 	d.mount()
-	tb.Cleanup(func() { _ = unix.Unmount(d.Path, unix.MNT_DETACH) })
+	tb.Cleanup(func() {
+		if err := d.unmount(); err != nil {
+			tb.Log("powercut: ", err)
+		}
+	})
 	return d
 }
 
@@ -87,9 +113,7 @@ func (d *Disk) Cut() {
 	if d.saved == "" {
 		d.tb.Fatal("powercut: there is no snapshot")
 	}
-	// Detached, because a process that another test is starting may hold
-	// descriptors of this disk until its exec.
-	d.must(unix.Unmount(d.Path, unix.MNT_DETACH))
+	d.must(d.unmount())
 	d.must(os.Remove(d.image))
 	d.image, d.saved = d.saved, ""
 	d.mount()
@@ -97,7 +121,21 @@ func (d *Disk) Cut() {
 
 func (d *Disk) mount() {
 	d.tb.Helper()
-	d.run("mount", "-t", "ext4", "-o", "loop,data=writeback,noauto_da_alloc,commit=300", d.image, d.Path)
+	d.run("mount", "-t", "ext4", "-o", "loop,data=writeback,noauto_da_alloc,commit=300", d.image, d.ext4)
+	if d.ext4 != d.Path {
+		d.run("bindfs", d.ext4, d.Path)
+	}
+}
+
+// unmount detaches the disk, because a process that another test is starting may hold
+// descriptors of it until its exec. A FUSE daemon ends with its mount.
+func (d *Disk) unmount() error {
+	if d.ext4 != d.Path {
+		if err := unix.Unmount(d.Path, unix.MNT_DETACH); err != nil {
+			return err
+		}
+	}
+	return unix.Unmount(d.ext4, unix.MNT_DETACH)
 }
 
 func (d *Disk) run(name string, args ...string) {

@@ -6,5 +6,5 @@
 // The mount options make a cut as bad as POSIX allows. The kernel writes the data of
 // files and their names in any order, and a rename flushes nothing.
 //
-// It needs root and mkfs.ext4. Without them, Need and New skip the test.
+// It needs root and mkfs.ext4. Without them, Need and New skip the test. NewFUSE also needs bindfs.
 package powercut

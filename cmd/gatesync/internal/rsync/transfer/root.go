@@ -237,14 +237,14 @@ func umaskIn(dir string, umask uint32) uint32 {
 	return umask
 }
 
-// flusher makes files durable: a few one by one, and many with one call for each file system.
+// flusher makes files durable: a few one by one, and many with one call for each file system that honours it.
 type flusher struct {
 	together bool
 	systems  map[uint64]*os.File
 }
 
 func newFlusher(files int) *flusher {
-	return &flusher{together: files > 32 && vfs.SyncFSReportsErrors(), systems: map[uint64]*os.File{}}
+	return &flusher{together: files > 32, systems: map[uint64]*os.File{}}
 }
 
 func (l *flusher) add(f *os.File) error {
@@ -254,6 +254,9 @@ func (l *flusher) add(f *os.File) error {
 	var st unix.Stat_t
 	if err := unix.Fstat(fd(f), &st); err != nil || l.systems[uint64(st.Dev)] != nil {
 		return err
+	}
+	if !vfs.CanFlushTogether(f) {
+		return f.Sync()
 	}
 	second, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 	if err == nil {
