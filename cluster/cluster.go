@@ -61,6 +61,8 @@ type Member struct {
 	Standby bool
 	// SucceedsVoter is set if the node took the place of a voter when it joined.
 	SucceedsVoter bool
+	// Key is the digest of its public key. It is "" with an own PKI, and until the member has announced it.
+	Key string
 }
 
 // Contains reports whether one of the members has this id.

@@ -36,8 +36,14 @@ func (n *membership) registerDepartures(join api.JoinConfig) {
 		Self: n.file.Node, Log: n.log, Peers: n.peers, Standings: n.voterControl.Standings, Logger: n.logger,
 	}))
 	pb.RegisterReturnServer(n.server.JoinGRPC(), api.NewReturn(api.ReturnConfig{
-		Join: join, Verify: n.server.VerifyReturning, Removed: n.log.Removed,
+		Join: join, Verify: n.server.VerifyReturning, Removed: n.log.Removed, MayReturn: n.mayReturn,
 	}))
+}
+
+// mayReturn reports whether the holder of a key was the member with an id.
+func (n *membership) mayReturn(id cluster.NodeID, key string) bool {
+	recorded := cluster.Contains(n.log.Forgotten(), id)
+	return n.log.MayReturn(id, key) || !recorded && n.members.WasKeyless(id)
 }
 
 func (n *membership) returner() *members.Returner {

@@ -210,14 +210,21 @@ func (n *storage) listen(instance transport.Instance) (err error) {
 	runs := n.seen.Runs()
 	maps.DeleteFunc(runs, func(_ cluster.NodeID, k transport.Known) bool { return k.Incarnation > instance.Incarnation }) // overruled
 	n.instances = transport.NewInstances(n.file.Node, instance, runs, n.seen.SaveSoon)
-	n.server, err = transport.Listen(transport.Config{
+	cfg := transport.Config{
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.mayConnect, Lookup: n.members.Lookup, Log: n.logger,
 		Formats:  transport.Formats{Knows: logformat.Max, Active: n.format.Active, Outdated: n.format.Outdated},
 		Instance: instance, Instances: n.instances, Refused: n.lineage.Refused, Proof: n.life.Proof, Outsider: n.lineage.Outsider,
 		MemoryBudget: n.memory.budget.budget, Compare: n.lineage.Compare, History: &n.lineage, Arbiter: &n.lineage, Host: n.opts.Host,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
-	})
+	}
+	if !n.cfg.TLS.Own() { // an own PKI may change a node's key, and no disk has the key of its CA
+		cfg.KeyOf = n.members.KeyOf
+		if n.began.Format >= logformat.MemberKeys {
+			cfg.Postponed = n.members.Postponed
+		}
+	}
+	n.server, err = transport.Listen(cfg)
 	if err != nil {
 		return err
 	}
@@ -310,9 +317,13 @@ func (n *storage) self() cluster.Member {
 	if n.ownRole.Observes() {
 		role = cluster.Follower
 	}
+	var key string
+	if !n.cfg.TLS.Own() {
+		key = n.identity.Key()
+	}
 	return cluster.Member{
 		ID: n.file.Node, Name: n.file.Name, Address: n.file.Address, Store: n.blobs.ID(), Epoch: n.file.Epoch,
-		Format: logformat.Max, Witness: len(n.settings.current().Trees) == 0, Role: role,
+		Format: logformat.Max, Witness: len(n.settings.current().Trees) == 0, Role: role, Key: key,
 	}
 }
 

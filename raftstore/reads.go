@@ -27,6 +27,8 @@ type machineReads interface {
 	Format() uint32
 	Member(id cluster.NodeID) (name string, ok bool)
 	Removed(id cluster.NodeID) bool // the id of a removed node never comes back
+	Forgotten() []cluster.Member
+	MayReturn(id cluster.NodeID, key string) bool
 	Secrets() *pb.StoredSecrets
 	Locks() []*pb.Lock
 	Rules() *pb.ClusterRules

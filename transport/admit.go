@@ -155,7 +155,7 @@ func (s *Server) greet(in *incomingConn, v verdict, other string, why error) boo
 
 // judge identifies the caller, stores its identity in c, and decides whether it is accepted.
 func (s *Server) judge(c *peerConn, addr string, m *keyMaterial, presented []*x509.Certificate) (verdict, error) {
-	v := verifier{roots: m.roots, clusterID: s.cfg.ClusterID, lookup: s.cfg.Lookup}
+	v := verifier{roots: m.roots, clusterID: s.cfg.ClusterID, lookup: s.cfg.Lookup, keyOf: s.cfg.KeyOf}
 	id, chain, err := v.identify(addr, presented, x509.ExtKeyUsageClientAuth)
 	if err != nil {
 		return verdictWrongCluster, err
@@ -167,6 +167,9 @@ func (s *Server) judge(c *peerConn, addr string, m *keyMaterial, presented []*x5
 	}
 	if id == "" || !s.cfg.Member(id) {
 		return verdictNotMember, cluster.ErrNotMember
+	}
+	if s.cfg.Postponed != nil && s.cfg.Postponed(id) {
+		return verdictBusy, errors.New("this node is starting, and does not know the caller yet")
 	}
 	c.endWith(chain, now)
 	return verdictOK, nil

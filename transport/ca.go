@@ -99,15 +99,11 @@ func requestFor(key crypto.Signer) (csrDER []byte, err error) {
 // public key. A node that asks again for a certificate with this id thereby
 // proves that it has the same key.
 func IDOfKey(csrDER []byte) (cluster.NodeID, error) {
-	csr, err := x509.ParseCertificateRequest(csrDER)
-	if err == nil {
-		err = csr.CheckSignature()
-	}
+	key, err := KeyOfRequest(csrDER)
 	if err != nil {
-		return "", fmt.Errorf("read the signing request: %w", err)
+		return "", err
 	}
-	sum := sha256.Sum256(csr.RawSubjectPublicKeyInfo)
-	return cluster.NodeID("n-" + hex.EncodeToString(sum[:8])), nil
+	return cluster.NodeID("n-" + key[:16]), nil
 }
 
 // CA signs the certificates of a cluster's nodes.

@@ -41,7 +41,7 @@ type dialer struct {
 // other node is refused. After a success, both ends have verified each other.
 func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeID) (*peerConn, greeting, error) {
 	m := d.Identity.now.Load()
-	v := verifier{roots: m.roots, clusterID: d.ClusterID, lookup: d.Lookup}
+	v := verifier{roots: m.roots, clusterID: d.ClusterID, lookup: d.Lookup, keyOf: d.KeyOf}
 	var peer cluster.NodeID
 	var chain []*x509.Certificate
 	conf := clientConfig(proto)

@@ -28,7 +28,7 @@
 // server sends a greeting (greeting.go) with its verdict about the caller, its
 // clock, its cluster and its id. So the caller learns "you were removed" or "my
 // clock differs" instead of a bare TLS alert. One place verifies certificates for
-// both directions (verify.go): chain, dates, cluster, id and membership.
+// both directions (verify.go): chain, dates, cluster, id, key and membership.
 //
 // The certificate of a node names it in a URI: gatesync://CLUSTER/node/ID. An own
 // PKI need not put such URIs into its certificates. Then the common name is the

@@ -70,6 +70,9 @@ type WrongClusterError struct {
 
 func (e *WrongClusterError) Error() string {
 	switch {
+	case errors.Is(e.Err, errOtherKey):
+		return fmt.Sprintf("%s is refused, because %v: if it is none of your machines, somebody has the key of the CA, "+
+			"so run `gatesync rotate-ca`", e.Addr, e.Err)
 	case e.Theirs == "":
 		return fmt.Sprintf("%s does not belong to our cluster %s: its certificate is not signed by our CA (%v): check the address, and with an own PKI that both nodes have the same CA file", e.Addr, e.Ours, e.Err)
 	case e.Theirs == e.Ours:

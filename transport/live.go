@@ -16,11 +16,11 @@ func (s *Server) stands(c *peerConn) error {
 	if !s.cfg.Member(c.peer) {
 		return fmt.Errorf("%s at %s: %w", c.peer, addr, cluster.ErrNotMember)
 	}
-	return nil
+	return s.currentVerifier().checkKey(addr, c.peer, c.presented[0])
 }
 
 // Prune closes the open connections that would now be refused: the peer is no
-// member any more, or no trusted CA stands behind its certificate. A certificate
+// member any more, has a wrong key, or no trusted CA stands behind its certificate. A certificate
 // that has expired or was renewed closes nothing. The caller must call Prune
 // after each change of the members or CAs. Prune returns the peers whose
 // connections it has closed. A connection that is in its handshake meanwhile

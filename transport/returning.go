@@ -40,7 +40,7 @@ func (s *Server) dialReturn(ctx context.Context, addr string) (*peerConn, error)
 }
 
 func (s *Server) currentVerifier() verifier {
-	return verifier{roots: s.cfg.Identity.now.Load().roots, clusterID: s.cfg.ClusterID}
+	return verifier{roots: s.cfg.Identity.now.Load().roots, clusterID: s.cfg.ClusterID, keyOf: s.cfg.KeyOf}
 }
 
 // Chain returns the certificates that this node shows to members, in DER.

@@ -43,6 +43,11 @@ type Config struct {
 	// never read the log: the certificate admits them. nil admits every node with
 	// a certificate.
 	Member func(cluster.NodeID) bool
+	// KeyOf returns the digest of a member's key, or "" if that is not known. A certificate
+	// for that member with another key is refused. It may be nil.
+	KeyOf func(cluster.NodeID) string
+	// Postponed reports whether a caller has to try again later. It may be nil.
+	Postponed func(cluster.NodeID) bool
 	// Lookup finds a node by the common name of its certificate, with an own
 	// PKI whose certificates hold no gatesync URI. May be nil otherwise.
 	Lookup func(name string) (cluster.NodeID, bool)

@@ -15,6 +15,7 @@ type verifier struct {
 	roots     []*x509.Certificate
 	clusterID string
 	lookup    func(name string) (cluster.NodeID, bool) // own PKI; may be nil
+	keyOf     func(cluster.NodeID) string              // may be nil
 }
 
 // identify checks that a chain belongs to this cluster, and returns the node. The
@@ -34,11 +35,11 @@ func (v verifier) identify(addr string, presented []*x509.Certificate, usage x50
 		if theirs != v.clusterID {
 			return "", nil, &WrongClusterError{Addr: addr, Ours: v.clusterID, Theirs: theirs}
 		}
-		return id, chain, nil
+		return id, chain, v.checkKey(addr, id, presented[0])
 	}
 	if v.lookup != nil {
 		if id, ok := v.lookup(presented[0].Subject.CommonName); ok {
-			return id, chain, nil
+			return id, chain, v.checkKey(addr, id, presented[0])
 		}
 	}
 	return "", chain, nil

@@ -133,6 +133,9 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 		if err != nil {
 			return nil, invalid("the joiner's key cannot be signed: %v", err)
 		}
+		if member.Key, err = transport.KeyOfRequest(req.GetCsrDer()); err != nil {
+			return nil, invalid("%v", err)
+		}
 	case len(caKey) == 0 && len(req.GetCsrDer()) > 0:
 		return nil, refused("this cluster uses certificates of its own PKI: bring this node's with --tls-ca, --tls-cert and --tls-key")
 	}

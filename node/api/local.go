@@ -45,6 +45,7 @@ type localLog interface {
 
 // commonLog has the methods of the log that serve both commands and other members.
 type commonLog interface {
+	Forgotten() []cluster.Member
 	machine.Log
 	Members() []cluster.Member
 	Leader() (cluster.NodeID, bool)

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/members/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -23,7 +24,7 @@ const roleChangeTimeout = 20 * time.Second
 
 // RemoveNode removes a member by name or id.
 func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest) (*pb.RemoveNodeResponse, error) {
-	m, err := s.memberCalled(ctx, req.GetNode())
+	m, err := s.removable(ctx, req.GetNode())
 	if err != nil {
 		return nil, err
 	}
@@ -125,9 +126,22 @@ func (s *localService) memberCalled(ctx context.Context, node string) (cluster.M
 	return cluster.Member{}, s.noMember(node)
 }
 
+// removable finds a member, or else the node with that name or id that was forgotten last.
+func (s *localService) removable(ctx context.Context, node string) (cluster.Member, error) {
+	m, err := s.memberCalled(ctx, node)
+	if status.Code(err) != codes.NotFound {
+		return m, err
+	}
+	for _, f := range slices.Backward(s.cfg.Log.Forgotten()) {
+		if named(f, []string{node}) && s.cfg.Log.Format() >= logformat.MemberKeys {
+			return f, nil
+		}
+	}
+	return m, err
+}
+
 func (s *localService) noMember(called string) error {
-	return notFound("no member is called %q (any more): see `gatesync members`. A node that has left or was "+
-		"forgotten can return with its data directory; `gatesync rotate-ca` prevents that", called)
+	return notFound("no member is called %q (any more): see `gatesync members`", called)
 }
 
 // askLeader calls the leader. If that one fails or does not lead any more, askLeader calls
@@ -176,7 +190,7 @@ func passing(err error) bool {
 
 // PreviewRemoveNode answers as RemoveNode would, and changes nothing.
 func (s *localService) PreviewRemoveNode(ctx context.Context, req *pb.RemoveNodeRequest) (*pb.RemoveNodeResponse, error) {
-	m, err := s.memberCalled(ctx, req.GetNode())
+	m, err := s.removable(ctx, req.GetNode())
 	if err != nil {
 		return nil, err
 	}

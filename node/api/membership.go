@@ -53,6 +53,9 @@ func (s *clusterService) mayRemove(ctx context.Context, req *pb.RemoveMemberRequ
 		return nil, err
 	}
 	id := cluster.NodeID(req.GetId())
+	if cluster.Contains(s.cfg.Log.Forgotten(), id) {
+		return nil, nil // the quorum does not depend on it
+	}
 	if all := s.cfg.Log.Members(); len(all) == 1 && all[0].ID == id {
 		return nil, refused("it is the only member: stop its daemon and remove its data directory instead")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/transport"
 )
 
 // ReturnConfig holds the dependencies of the service for nodes that have left or were forgotten.
@@ -19,9 +20,11 @@ type ReturnConfig struct {
 	// Verify checks a certificate and the proof of its key. With an own PKI the id is "".
 	Verify  func(chainDER [][]byte, csrDER []byte) (id cluster.NodeID, name string, err error)
 	Removed func(cluster.NodeID) bool
+	// MayReturn reports whether the holder of a key was the member with an id.
+	MayReturn func(id cluster.NodeID, key string) bool
 }
 
-// returnService readmits nodes that show a certificate of the cluster and were never removed.
+// returnService readmits nodes that show the key with which they were members, and were never removed.
 type returnService struct {
 	pb.UnimplementedReturnServer
 	cfg  ReturnConfig
@@ -72,7 +75,17 @@ func (s *returnService) readmit(ctx context.Context, req *pb.ReturnRequest) (*pb
 		return nil, cluster.ErrNotMember
 	}
 
+	key, err := transport.KeyOfRequest(req.GetCsrDer())
+	if err != nil {
+		return nil, invalid("%v", err)
+	}
+	if !s.cfg.MayReturn(cluster.NodeID(m.GetId()), key) {
+		return nil, cluster.ErrNotMember
+	}
+
+	m.Key = ""
 	if !ownPKI { // which knows a node by its name
+		m.Key = key
 		if err := s.forgetSuccessor(ctx, m, members); err != nil {
 			return nil, retriable(err)
 		}

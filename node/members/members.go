@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,8 @@ type Members struct {
 	log     Log // nil before SetLog
 	known   atomic.Pointer[memberSnapshot]
 	logRead atomic.Bool
+	started time.Time
+	keyless sync.Map // the ids that this run has seen as members, and never with a key in the log
 }
 
 // memberSnapshot is the membership as the transport needs it for each handshake and call. It is
@@ -39,6 +42,7 @@ type Members struct {
 type memberSnapshot struct {
 	ids    map[cluster.NodeID]bool
 	byName map[string]cluster.NodeID
+	keys   map[cluster.NodeID]string
 	whole  bool // the log is read, so a node that is not in ids was removed
 	// removed reports whether the part of the log that is read has removed a node.
 	removed func(cluster.NodeID) bool
@@ -46,11 +50,11 @@ type memberSnapshot struct {
 
 // New returns the members that the address book has.
 func New(self cluster.NodeID, book *peers.Book) *Members {
-	return &Members{self: self, book: book}
+	return &Members{self: self, book: book, started: time.Now()}
 }
 
-// SetLog adds the log, which opens later than the port. Before SetLog only Is and Lookup
-// may be called.
+// SetLog adds the log, which opens later than the port. Before SetLog only Is, Lookup, KeyOf
+// and Postponed may be called.
 func (m *Members) SetLog(log Log) { m.log = log }
 
 // Is reports whether a node may connect. While the log is not read to its end, every node
@@ -171,6 +175,7 @@ func (m *Members) take(all []cluster.Member, server *transport.Server, instances
 	for _, o := range all {
 		k.ids[o.ID], k.byName[o.Name] = true, o.ID
 	}
+	k.keys = m.noteKeys(all, k.whole)
 	m.known.Store(k)
 	server.Prune()
 	m.book.Learn(all...)

@@ -9,12 +9,13 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/members/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// Announcer makes the log name the present name, address, blob store and newest known
+// Announcer makes the log name the present name, address, key, blob store and newest known
 // format of this node. It works on one goroutine.
 type Announcer struct {
 	Self   cluster.Member // the present facts
@@ -25,6 +26,7 @@ type Announcer struct {
 // announcerLog has the methods of the log that an Announcer uses.
 type announcerLog interface {
 	Members() []cluster.Member
+	Format() uint32
 	Watch() (ch <-chan struct{}, stop func())
 	Do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, error)
 }
@@ -72,8 +74,10 @@ func (a *Announcer) differs() (cluster.Member, bool) {
 	want := a.Self
 	want.Joined, want.Wish = m.Joined, m.Wish
 	want.Epoch = max(want.Epoch, m.Epoch)
-	return want, member && (m.Name != want.Name || m.Address != want.Address || m.Store != want.Store || m.Witness != want.Witness ||
-		max(m.Format, machine.Format) != want.Format)
+	moved := m.Name != want.Name || m.Address != want.Address
+	changed := m.Store != want.Store || m.Witness != want.Witness || max(m.Format, machine.Format) != want.Format
+	lacksKey := m.Key == "" && want.Key != "" && a.Log.Format() >= logformat.MemberKeys
+	return want, member && (moved || changed || lacksKey)
 }
 
 func (a *Announcer) announce(ctx context.Context) error {

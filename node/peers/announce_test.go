@@ -31,6 +31,7 @@ func (l *refusingLog) Do(context.Context, *pb.Command) (*pb.Outcome, error) {
 	time.Sleep(time.Millisecond) // a commit
 	return &pb.Outcome{Code: uint32(machine.CodeNameTaken), Message: "taken"}, l.err
 }
+func (l *refusingLog) Format() uint32                       { return machine.Format }
 func (l *refusingLog) Watch() (<-chan struct{}, func())     { return l.news, func() {} }
 func (l *refusingLog) Members() []cluster.Member            { return []cluster.Member{{ID: "n-1", Name: "old"}} }
 func (l *refusingLog) Leader() (id cluster.NodeID, ok bool) { return "", false }

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -46,6 +47,9 @@ type hint struct {
 // to be members.
 const maxBook = 1024
 
+// maxKeyDigest is the length of a SHA-256 in hex.
+const maxKeyDigest = 64
+
 type bookEntry struct {
 	Name    string `json:"name"`
 	Address string `json:"address"`
@@ -53,6 +57,8 @@ type bookEntry struct {
 	// Follower is the role that the log last had. An observer that has not read its log
 	// asks other members first.
 	Follower bool `json:"follower,omitempty"`
+	// Key is the digest of the member's key. It stands in for the log until that is read.
+	Key string `json:"key,omitempty"`
 }
 
 // OpenBook reads the saved book. If that is damaged, the node starts with an empty book and
@@ -78,6 +84,11 @@ func (b *Book) Learn(members ...cluster.Member) {
 	for _, m := range members {
 		old, ok := b.entries[m.ID]
 		e := bookEntry{Name: m.Name, Address: m.Address, Epoch: m.Epoch, Follower: m.Role == cluster.Follower || ok && old.Follower && m.Role == ""}
+		if ok && old.Key == "" && m.Key != "" { // also from a message whose address is outdated
+			old.Key = m.Key
+			b.entries[m.ID], changed = old, true
+		}
+		e.Key = cmp.Or(old.Key, m.Key)
 		if m.ID == "" || m.Address == "" || ok && (e.Epoch < old.Epoch || e == old || e.Epoch == old.Epoch && e.Address != old.Address) {
 			continue
 		}
@@ -105,7 +116,7 @@ func (b *Book) hear(m cluster.Member, quiet, strangers bool) {
 	if !known {
 		if strangers && len(b.entries) < maxBook {
 			// It has no epoch, so any announcement of the member itself replaces it.
-			b.entries[m.ID] = bookEntry{Name: m.Name, Address: m.Address}
+			b.entries[m.ID] = bookEntry{Name: m.Name, Address: m.Address, Key: m.Key}
 			b.save()
 		}
 		return
@@ -219,13 +230,20 @@ func (b *Book) Address(id cluster.NodeID) (string, bool) {
 	return e.Address, ok
 }
 
+// Key returns the digest of a member's key, or "" if the book lacks it.
+func (b *Book) Key(id cluster.NodeID) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.entries[id].Key
+}
+
 // Members lists the book in the form that Hello carries.
 func (b *Book) Members() []cluster.Member {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	out := make([]cluster.Member, 0, len(b.entries))
 	for id, e := range b.entries {
-		m := cluster.Member{ID: id, Name: e.Name, Address: e.Address, Epoch: e.Epoch}
+		m := cluster.Member{ID: id, Name: e.Name, Address: e.Address, Epoch: e.Epoch, Key: e.Key}
 		if e.Follower {
 			m.Role = cluster.Follower
 		}

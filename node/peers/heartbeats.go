@@ -444,6 +444,9 @@ func FromMessages(members []*pb.Member) []cluster.Member {
 			ID: cluster.NodeID(m.GetId()), Name: m.GetName(), Address: m.GetAddress(), Store: m.GetStore(),
 			Joined: m.GetJoinedNs(), Epoch: m.GetAddressEpoch(), Format: m.GetFormat(), Witness: m.GetWitness(),
 		}
+		if len(m.GetKey()) <= maxKeyDigest {
+			out[i].Key = m.GetKey()
+		}
 		if m.GetFollower() {
 			out[i].Role = cluster.Follower
 		}

@@ -77,3 +77,47 @@ func TestAnOwnPKIReadmitsOnlyTheLatestForgottenMembers(t *testing.T) {
 	wantCode(t, m.Apply(readmitting("n-new0")), CodeNotMember)
 	mustDo(t, m, readmitting("n-new1"))
 }
+
+func withKey(id, key string) *pb.Command {
+	cmd := knowing(id, logformat.Max)
+	cmd.GetPutMember().GetMember().Key = key
+	return cmd
+}
+
+func TestAMemberKeepsItsFirstKey(t *testing.T) {
+	m := forgetful(t, "key")
+	mustDo(t, m, withKey("n-1", "early"))
+	if got := m.Members()[0].Key; got != "" {
+		t.Errorf("an earlier format has stored the key %q", got)
+	}
+
+	mustDo(t, m, raise(logformat.MemberKeys))
+	mustDo(t, m, withKey("n-1", "first"))
+	mustDo(t, m, withKey("n-1", "second"))
+	if got := restored(t, snapshotOf(t, m)).Members()[0].Key; got != "first" {
+		t.Errorf("the key is %q", got)
+	}
+}
+
+func TestTheLatestForgottenMembersMayReturnWithTheirKeys(t *testing.T) {
+	m := forgetful(t, "key")
+	mustDo(t, m, raise(logformat.MemberKeys))
+	if !m.MayReturn("n-earlier", "any") {
+		t.Error("a node that an earlier format has forgotten is refused, although no retired disk is known")
+	}
+
+	for i := range maxForgottenKeys + 1 {
+		mustDo(t, m, withKey(fmt.Sprint("n-new", i), "own"))
+		mustDo(t, m, forgetting(fmt.Sprint("n-new", i)))
+	}
+	m = restored(t, snapshotOf(t, m))
+	for _, c := range []struct {
+		id   cluster.NodeID
+		key  string
+		want bool
+	}{{"n-new1", "own", true}, {"n-new1", "other", false}, {"n-new0", "own", false}, {"n-made-up", "own", false}} {
+		if got := m.MayReturn(c.id, c.key); got != c.want {
+			t.Errorf("%s with the key %q: %v", c.id, c.key, got)
+		}
+	}
+}

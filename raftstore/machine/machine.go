@@ -42,7 +42,7 @@ type state struct {
 	// incarnation is the one to which this log belongs.
 	incarnation cluster.Incarnation
 	starts      []*pb.IncarnationStart // of this incarnation and earlier ones; replaced as a whole
-	// forgotten has the latest forgotten members of a cluster with an own PKI, the oldest first.
+	// forgotten has the latest forgotten members, the oldest first.
 	forgotten []*pb.Member
 	// rules and ruleChanges are replaced as a whole. They are nil if the cluster has never had a rule.
 	rules       *pb.ClusterRules

@@ -41,7 +41,7 @@ func (m *Machine) Members() []cluster.Member {
 		members = append(members, cluster.Member{
 			ID: cluster.NodeID(p.GetId()), Name: p.GetName(), Address: p.GetAddress(), Store: p.GetStore(),
 			Joined: p.GetJoinedNs(), Epoch: p.GetAddressEpoch(), Format: p.GetFormat(), Wish: cluster.Role(p.GetWish()), Witness: p.GetWitness(),
-			Role: roleIn(p), Standby: p.GetStandby(), SucceedsVoter: p.GetSucceedsVoter(),
+			Role: roleIn(p), Standby: p.GetStandby(), SucceedsVoter: p.GetSucceedsVoter(), Key: p.GetKey(),
 		})
 	}
 	slices.SortFunc(members, func(a, b cluster.Member) int { return cmp.Compare(a.ID, b.ID) })
@@ -72,6 +72,7 @@ func FromMember(m cluster.Member) *pb.Member {
 	return &pb.Member{
 		Id: string(m.ID), Name: m.Name, Address: m.Address, Store: m.Store,
 		JoinedNs: m.Joined, AddressEpoch: m.Epoch, Format: m.Format, Witness: m.Witness, Follower: m.Role == cluster.Follower,
+		Key: m.Key,
 	}
 }
 
@@ -83,6 +84,9 @@ func (s *state) putMember(p *pb.PutMember, now int64) *pb.Outcome {
 func (s *state) admissible(m *pb.Member) *pb.Outcome {
 	if !validName(m.GetId()) || !validName(m.GetName()) || !validText(m.GetAddress()) || !validText(m.GetStore()) {
 		return refuse(CodeMalformed, "a member needs an id and a name of at most %d bytes", maxName)
+	}
+	if s.has(logformat.MemberKeys) && !validText(m.GetKey()) {
+		return refuse(CodeMalformed, "the digest of a member's key has at most %d bytes", maxName)
 	}
 	if knownTo(m) < s.format {
 		return refuse(CodeFormat, "the cluster's log is of format %d, %s understands formats up to %d; upgrade that node", s.format, m.GetName(), knownTo(m))
@@ -119,10 +123,14 @@ func (s *state) setMember(m *pb.Member, now int64) {
 	if trees == nil && s.has(logformat.TreeEnds) {
 		trees = m.GetTrees() // of a joiner
 	}
+	key := s.members[m.GetId()].GetKey() // it never changes, because a renewal keeps the key
+	if key == "" && s.has(logformat.MemberKeys) {
+		key = m.GetKey()
+	}
 	s.members[m.GetId()] = &pb.Member{
 		Id: m.GetId(), Name: m.GetName(), Address: m.GetAddress(), Store: m.GetStore(),
 		JoinedNs: joined, AddressEpoch: m.GetAddressEpoch(), Format: m.GetFormat(), Wish: wish, Witness: m.GetWitness(), Follower: follower,
-		SucceedsVoter: s.members[m.GetId()].GetSucceedsVoter(), Standby: standby, Trees: trees,
+		SucceedsVoter: s.members[m.GetId()].GetSucceedsVoter(), Standby: standby, Trees: trees, Key: key,
 	}
 }
 
@@ -153,15 +161,20 @@ func validWish(role string) bool {
 	return slices.Contains([]cluster.Role{"", cluster.Voter, cluster.NonVoter}, cluster.Role(role))
 }
 
-// removeMember deletes a member and everything that was stored for it. It
+// removeMember deletes a member or a forgotten node, and everything that was stored for it. It
 // remembers the id, so that a late PutMember cannot bring the member back.
 func (s *state) removeMember(r *pb.RemoveMember) *pb.Outcome {
 	id := r.GetId()
-	if _, ok := s.members[id]; !ok {
+	_, member := s.members[id]
+	forgotten := s.has(logformat.MemberKeys) && s.findForgotten(id) != nil
+	if !member && !forgotten {
 		if s.removed[id] {
 			return accepted()
 		}
 		return refuse(CodeNotMember, "%q is no member of this cluster", id)
+	}
+	if forgotten {
+		s.dropForgotten(id)
 	}
 	s.dropMember(id)
 	s.removed[id] = true

@@ -36,6 +36,7 @@ func (s *state) admit(m *pb.Member, predecessor string, now int64) *pb.Outcome {
 		return o
 	}
 	s.dropMember(predecessor) // it may return with its data directory, under another name
+	s.rememberKey(old)
 	s.setMember(m, now)
 	successor := proto.CloneOf(s.members[m.GetId()])
 	if !successor.GetFollower() {

@@ -21,6 +21,9 @@ longer counts for the quorum. Its files stay in place. It can rejoin as a new me
 with ` + "`gatesync join … --again`" + `. All join tokens are revoked. The join secret stays valid,
 but the removed node does not return with it by itself.
 
+Its disk lets nobody pose as a member. This also works for a node that has left or was
+forgotten, which then cannot return.
+
 Every data directory contains the private key of the cluster's CA. If the machine or
 its data directory may be compromised, use --untrusted. This also replaces the CA,
 which makes the old key useless. Members that are offline at that time must rejoin

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/internal/members/pair"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -159,6 +160,9 @@ func (g *Guard) meet(c contact, proven, refused bool) error {
 		}
 		return err
 	}
+	if c.ranking == loses && ignoresStranger(ours, theirs) {
+		return fmt.Errorf("%s claims to have a newer log, and is no member", c.address())
+	}
 	if refused && theirs.Run.Address != checksum(ours.Address) {
 		return nil // the transport stops this node as a copy, whose original may return
 	}
@@ -182,6 +186,12 @@ func (g *Guard) meet(c contact, proven, refused bool) error {
 		return nil
 	}
 	return &conflictError{c.meeting}
+}
+
+// ignoresStranger reports whether a node keeps its log against one that is no member. A retired disk has the key
+// of the CA, so it can prove any incarnation. A majority has lost no admission, and so it waits for a member's word.
+func ignoresStranger(ours, theirs *side) bool {
+	return ours.Format >= logformat.MemberKeys && !ours.Lists && hasMajority(ours, theirs)
 }
 
 func (c *contact) address() string { return cmp.Or(c.theirs.Address, c.dialed) }
