@@ -23,7 +23,8 @@ func TestThePresetOfAKindIsTheReleasedOne(t *testing.T) {
 		if got := released.Unpacked(isUnpacked).Match("shop", true); got != own.UnpacksWARs {
 			t.Errorf("%s ignores an unpacked WAR: %v, and its traits say %v", gateway.Name(), got, own.UnpacksWARs)
 		}
-		if !slices.Equal(own.Ignores, manifest.EditorFiles()) || own.Rank != nil || own.Clashes != nil {
+		patterns := slices.DeleteFunc(released.Patterns(), func(p string) bool { return p == "/*/" }) // it stands for unpacked WARs
+		if !slices.Equal(own.Ignores, patterns) || own.Rank != nil || own.Clashes != nil {
 			t.Errorf("%s has rules in its traits that package manifest would not use: %+v", gateway.Name(), own)
 		}
 		got, want := manifest.Missing(gateway.Name(), nil), manifest.Missing("plain", own.Ignores)

@@ -33,7 +33,7 @@ func (Gateway) Traits() kind.Traits {
 	return kind.Traits{
 		Title: "Tomcat", Archives: []string{"*.war"}, Interrupted: []string{".war"},
 		// For this released kind, the copy in package manifest counts. A new kind needs only this one.
-		Preset: &presets.Preset{Ignores: manifest.EditorFiles(), UnpacksWARs: true},
+		Preset: &presets.Preset{Ignores: append(manifest.EditorFiles(), stockPatterns()...), UnpacksWARs: true},
 	}
 }
 
@@ -146,6 +146,9 @@ func plan(f facts, o kind.Options) kind.Plan {
 	}
 	for _, advice := range adviceAbout(p.Trees[0].Path, f.conf.hosts, f.base) {
 		p.Warn("%s: %s", advice.What, advice.Remedy)
+	}
+	for _, advice := range adviceAboutNamesakes(p.Trees[0]) {
+		p.Warn("%s: unless you have done so, run `%s`", advice.What, advice.Command)
 	}
 	if len(f.conf.hosts) > 1 {
 		p.Note("only the appBase of the Host %s is replicated; add those of other hosts with --tree", f.conf.host.Name)
