@@ -106,7 +106,6 @@ func TestRealAPIManagerSwitches(t *testing.T) {
 	gw1, gw2 := g.Hosts[0], g.Hosts[1]
 
 	installProduct(g, product)
-	g.Must(t, "sed -i '/^ExecStart=/i "+forgetCompiledPages+"' /etc/systemd/system/apim.service; systemctl daemon-reload")
 	gw1.Must(t, writeAPI(apimAPIs, "ping", 1)+writeAPI(apimAPIs, "orders", 1)+
 		"mkdir /shared/gw; cp -a "+apimServer+" "+apimRepository+"/tenants /shared/gw/")
 	g.Must(t, `test -e /dev/fuse || mknod /dev/fuse c 10 229; mkdir /mnt/gw
@@ -151,6 +150,4 @@ func TestRealAPIManagerSwitches(t *testing.T) {
 const (
 	standbySetUp = "docs/shared-mounts.md#Set up a mount with standby copies"
 	resumeServer = "systemctl kill --signal=CONT files"
-	// forgetCompiledPages is the guide's line for the gateway's unit.
-	forgetCompiledPages = "ExecStartPre=/bin/rm -rf /opt/apim/lib/tomcat/work/Catalina"
 )

@@ -17,6 +17,8 @@ type Product struct {
 	Conf string
 	// Artifacts is a folder that shows, if an earlier installation had it, that a new one is whole. It may be "".
 	Artifacts string
+	// CompiledPages is a folder that the product fills by itself, and whose files name the real paths of its trees. It may be "".
+	CompiledPages string
 	// Versions is nil unless the files in the trees depend on the product's version.
 	Versions Versions
 }

@@ -22,6 +22,7 @@ func (Gateway) ProductAround(_, tree string) (kind.Product, bool) {
 	return kind.Product{
 		Home: home, Program: filepath.Join(home, carbon.VersionFile), MainTree: server,
 		Artifacts: filepath.Join(server, "synapse-configs"), Versions: versions{},
+		CompiledPages: filepath.Join(home, "lib/tomcat/work/Catalina"),
 	}, home != ""
 }
 

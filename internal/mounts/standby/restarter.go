@@ -316,6 +316,7 @@ func (r *Restarter) act(ctx context.Context, own gateway, action turn.Action, wi
 		r.control(ctx, hookservice.Start, r.debt.Unit)
 	case turn.Switch:
 		r.trouble = ""
+		r.fail(own.removeCompiledPages()) // first, because the next daemon only starts the gateway
 		r.fail(r.switchTrees(ctx, own, wish))
 		if ctx.Err() == nil && r.state.Phase.OwesStart() {
 			r.saveDebt(debt{Unit: own.unit, Served: r.debt.Served})

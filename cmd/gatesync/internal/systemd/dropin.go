@@ -25,7 +25,8 @@ type Layout struct {
 	Data   *Place   // the data directory if it is a link, and otherwise nil
 	Homes  []string // the home directories of users who can log in
 	Remote []string // the mount points of file systems that can hang
-	// Switched has the directories in which a move or a switch replaces a link. They are writable in any case.
+	// Switched has the directories in which a move or a switch replaces a link, or removes compiled pages.
+	// They are writable in any case.
 	Switched []string
 	// Units are further files to install, by their paths below /etc/systemd/system. A nil content removes the file.
 	Units map[string][]byte

@@ -138,3 +138,13 @@ func TestOnlyALinkedDataDirectoryIsInTheDropIn(t *testing.T) {
 		t.Errorf("%s%v", got, err)
 	}
 }
+
+func TestASwitchMayRemoveTheCompiledPages(t *testing.T) {
+	for unit, want := range map[string]bool{"apim": true, "": false} {
+		tree := config.Tree{Name: "server", Preset: "wso2", Path: "/opt/no-apim/repository/deployment/server", Unit: unit}
+		writable := Inspect(config.Config{Trees: []config.Tree{tree}}, nil, nil).writable()
+		if slices.Contains(writable, "/opt/no-apim/lib") != want {
+			t.Errorf("with the unit %q it may write to %v", unit, writable)
+		}
+	}
+}

@@ -44,6 +44,7 @@ func Inspect(cfg config.Config, places Places, move *Move) Layout {
 		if moves && move.Link != "" {
 			l.addSwitched(move.Link)
 		}
+		l.addCompiledPages(t)
 	}
 	if cfg.Share != "" {
 		l.Share = new(locate(cfg.Share))
@@ -66,6 +67,20 @@ func (l *Layout) addHomeOfOwner(dir string) {
 	}
 	if st := new(syscall.Stat_t); syscall.Stat(dir, st) == nil && st.Uid != 0 {
 		l.Homes = append(l.Homes, homes(account.PasswdLine(int(st.Uid)))...)
+	}
+}
+
+// addCompiledPages opens the folder of the product in which a switch removes compiled pages. It takes the topmost one,
+// because the gateway creates those below it, and systemd opens only what exists.
+func (l *Layout) addCompiledPages(t config.Tree) {
+	p := product.Of(t.Preset, cmp.Or(t.Link, t.Path))
+	if t.Unit == "" || p.CompiledPages == "" {
+		return
+	}
+
+	top, _, _ := strings.Cut(strings.TrimPrefix(p.CompiledPages, p.Home+"/"), "/")
+	if dir := locate(filepath.Join(p.Home, top)).Real; l.harmless(dir) {
+		l.Switched = append(l.Switched, dir)
 	}
 }
 
