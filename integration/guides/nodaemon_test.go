@@ -50,6 +50,11 @@ func TestRunsFollowChangesOfTheCluster(t *testing.T) {
 	gw1.Must(t, "gatesync rules set 'ignore+=*.other'")
 	cron.Must(t, "gatesync retry")
 
+	t.Log("the step of an upgrade")
+	cron.Must(t, `gatesync up --service | grep 'stays disabled'
+		test "$(systemctl is-enabled gatesync)" = disabled; test "$(systemctl is-active gatesync)" = inactive`)
+	expectRun("files")
+
 	t.Log("trees")
 	gw1.Must(t, "gatesync trees add extra=/srv/extra")
 	expectRun("files")

@@ -32,6 +32,11 @@ func (a *app) startService(ctx context.Context, f *upFlags, cfg config.Config) e
 		return err
 	}
 
+	existed := f.absent == nil
+	if existed && f.token == "" && systemd.IsTurnedOff(ctx) { // a token asks for a join, which needs the daemon
+		return a.updateDisabledService(ctx, f, layout, policy)
+	}
+
 	isCurrent := a.serviceIsCurrent(ctx) && systemd.RunsWith(ctx, layout)
 	if !isCurrent {
 		if err := systemd.Install(ctx, layout); err != nil {
@@ -41,7 +46,7 @@ func (a *app) startService(ctx context.Context, f *upFlags, cfg config.Config) e
 			return err
 		}
 	}
-	if existed := f.absent == nil; existed && a.staysOutside(ctx) {
+	if existed && a.staysOutside(ctx) {
 		if err := a.rejoinService(ctx, f, cfg); err != nil {
 			return err
 		}
@@ -72,6 +77,27 @@ func (a *app) startService(ctx context.Context, f *upFlags, cfg config.Config) e
 	}
 	fmt.Fprintf(a.textOut(), "gatesync runs as a service, and starts at boot\n\nnext:\n"+
 		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())
+	return nil
+}
+
+// updateDisabledService renews the units of a service that the operator has disabled, as on a node that runs from cron.
+// It restarts the service only if that runs.
+func (a *app) updateDisabledService(ctx context.Context, f *upFlags, layout systemd.Layout, policy hookservice.Policy) error {
+	update := systemd.Write
+	if systemd.Active(ctx) {
+		update = a.restartService
+		f.changed = true
+	}
+	if !systemd.IsWritten(layout) {
+		writePolicy(a.textOut(), policy)
+		f.changed = true
+	}
+	if err := update(ctx, layout); err != nil {
+		return err
+	}
+
+	fmt.Fprintf(a.textOut(), "the service has the present settings, and stays disabled; "+
+		"to run the daemon at all times, run `%ssystemctl enable --now gatesync`\n", config.Sudo())
 	return nil
 }
 

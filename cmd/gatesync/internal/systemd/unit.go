@@ -134,8 +134,18 @@ func IsSetUp() bool {
 	return err == nil
 }
 
+// IsTurnedOff reports whether the operator has disabled or masked the service after its set-up.
+// A package that disables it removes the set-up too.
+func IsTurnedOff(ctx context.Context) bool {
+	state, err := Systemctl(ctx, "show", "--value", "--property=UnitFileState", Unit)
+	return err == nil && IsSetUp() && slices.Contains([]string{"disabled", "masked"}, strings.TrimSpace(state))
+}
+
 // RunsWith reports whether the service is enabled and active, with the drop-in for l.
-func RunsWith(ctx context.Context, l Layout) bool {
+func RunsWith(ctx context.Context, l Layout) bool { return IsWritten(l) && Enabled(ctx) }
+
+// IsWritten reports whether the unit's files are those for l.
+func IsWritten(l Layout) bool {
 	files, err := l.files()
 	if err != nil {
 		return false
@@ -145,7 +155,7 @@ func RunsWith(ctx context.Context, l Layout) bool {
 			return false
 		}
 	}
-	return Enabled(ctx)
+	return true
 }
 
 // Enabled reports whether the service runs with its present program and unit files, and starts at boot.

@@ -85,8 +85,12 @@ class Node:
         self.changed |= result["changed"]
         self.changes += result.get("changes") or []
         self.extra_files = result.get("extra_files") or []
-        if os.path.exists(DRAIN_FILE) and not self.module.check_mode:
+        if os.path.exists(DRAIN_FILE) and not self.module.check_mode and not self.is_turned_off():
             self.run("drain", "--stay", "--json")  # version 1.0.0 does not read the file
+
+    def is_turned_off(self):
+        """Reports whether the operator has disabled and stopped the service, as on a node that runs from cron."""
+        return all(self.module.run_command(["systemctl", question, "gatesync"])[0] != 0 for question in ("is-enabled", "is-active"))
 
     def configure(self):
         """Writes the settings, and reports whether one has changed. Check mode writes to a copy of the file."""
@@ -152,7 +156,7 @@ def main():
     node.up()
     if node.configure() and not module.check_mode:
         node.up()  # restarts the service if a setting needs that
-    if not module.check_mode:
+    if not module.check_mode and not node.is_turned_off():
         node.await_ready()
     module.exit_json(changed=node.changed, changes=node.changes, extra_files=node.extra_files, diff=node.diff())
 
