@@ -120,13 +120,17 @@ func (p Plan) isAmong(want config.Tree, trees []config.Tree) bool {
 	})
 }
 
-// RefuseUnfit returns an error if a node would have a tree that one of its gateways must not have.
+// RefuseUnfit returns an error if a node would have a tree that one of its gateways must not have,
+// or trees that split its saves.
 func RefuseUnfit(plans []Plan, trees []config.Tree) error {
 	for _, p := range plans {
 		for _, t := range p.Optional {
 			if why := p.Unfit[t.Name]; why != "" && p.isAmong(t, trees) {
 				return fmt.Errorf("--gateway %s: %s", p.Kind, why)
 			}
+		}
+		if err := kind.CheckInseparable(p.Inseparable, slices.Concat(trees, p.Trees)); err != nil {
+			return fmt.Errorf("--gateway %s: %w: %s", p.Kind, err, kind.InseparableRemedy)
 		}
 	}
 	return nil

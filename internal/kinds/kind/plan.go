@@ -47,6 +47,7 @@ type Plan struct {
 	Warnings []string      `json:"warnings,omitempty"`     // name something that the operator should change
 
 	Unfit        map[string]string `json:"-"` // why the gateway must not have one of the Optional trees, by its name
+	Inseparable  [][]string        `json:"-"` // each has folders that get the parts of one save, and so must lie in one tree
 	Certificates []string          `json:"-"` // the files that the configuration names
 	Unit         system.Unit       `json:"-"` // the service that runs the gateway, if there is one
 }

@@ -36,6 +36,9 @@ func (g Gateway) Advise(_ context.Context, _ system.Machine, t config.Tree) (adv
 	if timers := settings.Timers(); hasAPIs && timers.HotDeployment && timers.Poll >= carbon.StockTimers.Poll {
 		advice = append(advice, quickerTimers(timers, settings.AreRendered()))
 	}
+	if product.APIsInFiles && !settings.APIsComeFromDatabase() {
+		advice = append(advice, aboutSplitSaves(home, t)...)
+	}
 	if !product.ServesWithSynapse() && len(product.Health) > 0 {
 		advice = append(advice, aboutHealth(t, product, settings)...)
 	}

@@ -79,6 +79,9 @@ func (Gateway) Find(ctx context.Context, m system.Machine, home string, o kind.O
 	f.endpoints = f.askForHealth(ctx, o)
 
 	p := plan(f, o)
+	if f.product.APIsInFiles && !f.settings.APIsComeFromDatabase() {
+		p.Inseparable = foldersOfSaves(f.home)
+	}
 	for _, t := range p.Trees {
 		if system.Exists(t.Path) && t.Hooks.Check != "" {
 			p.WarnOfCheck(fsuser.Try(t.Path, func() error { return ProbeSynapseIn(nil, t.Path) }))
