@@ -30,9 +30,6 @@ type sender struct {
 	Last  uint64 `json:"last"`
 	// Paths has what it has brought. Several senders can have brought the same path.
 	Paths pathSums `json:"paths"`
-	// Ousted has the files that it has deleted on a guess while it brought others, without their versions.
-	// A push that brings one of them back shows that the guess was wrong.
-	Ousted pathSums `json:"ousted,omitempty"`
 }
 
 // senderList says who has brought the entries of a tree.
@@ -86,7 +83,7 @@ const (
 	undecided relation = iota
 	// separate means that it is another sender. Its files stay.
 	separate
-	// continued means that the source looks like the next version of its files. Those that the source lacks are saved and deleted.
+	// continued means that the source has its files, so the pusher takes them over. See continues for those that it may lack.
 	continued
 	// patching means that it has pushed a fix of a file that the pusher has dropped since. The file is held. Only an origin has this.
 	patching
@@ -134,7 +131,7 @@ func (o *ownership) isNamed() bool { return o.me.IsStable && !o.isCluster }
 func (o *ownership) relate() {
 	for _, s := range o.before.Senders {
 		if s.ID != "" && s.ID == o.me.ID {
-			o.me.First, o.me.Last, o.me.Paths, o.me.Ousted = s.First, s.Last, s.Paths, s.Ousted
+			o.me.First, o.me.Last, o.me.Paths = s.First, s.Last, s.Paths
 			o.isKnown = true
 		} else {
 			o.earlier = append(o.earlier, earlierSender{sender: s, relation: undecided})
@@ -208,6 +205,7 @@ type overlap struct {
 	theirs int // files that the sender has brought
 	common int // those of them that the source has, perhaps with another version in the name
 	own    int // other files of the source
+	gone   int // files of the sender that the source lacks under that very name
 }
 
 func (c overlap) hasAll() bool       { return c.common == c.theirs }
@@ -236,6 +234,7 @@ func (o *ownership) overlapWith(theirs pathSums) (c overlap) {
 		switch isTheirs := theirs.has(v.Path); {
 		case isTheirs && o.gone[v.Path]:
 			c.theirs++
+			c.gone++
 			dropped[withoutVersion(v.Path)]++
 		case isTheirs:
 			c.theirs++
@@ -260,40 +259,22 @@ func (o *ownership) overlapWith(theirs pathSums) (c overlap) {
 	return c
 }
 
-// continues reports whether the pusher seems to be an earlier sender that has moved.
+// continues reports whether the pusher takes over the files of an earlier sender, which it may have been before a move.
+// Two teams can have most files in common. So a pusher without a name takes over only if that deletes no file.
+// A name may also replace a file by its next version, and that is saved.
 func (o *ownership) continues(s *earlierSender) bool {
 	c := s.overlap
 	switch {
+	case s.isUnknown && o.sameCluster:
+		return true
+	case !o.isNamed() && c.gone > 0:
+		return false
 	case s.isUnknown: // it may stand for several senders, so a small part of its files shows nothing
-		return o.sameCluster || c.hasMost() || c.hasNoOwnFile() && c.hasHalf()
+		return c.hasMost() || c.hasNoOwnFile() && c.hasHalf()
 	case s.IsStable, o.isKnown: // a sender that is on the list beside it has not moved
 		return false
-	case c.hasAll():
-		return true
-	case o.isNamed(), o.bringsBack(s.Ousted), o.hasRival(s):
-		return false
 	}
-	return c.hasMost() || c.hasNoOwnFile()
-}
-
-// bringsBack reports whether the push adds one of the files that a sender has ousted.
-func (o *ownership) bringsBack(ousted pathSums) bool {
-	for name := range o.added {
-		if ousted.has(name) {
-			return true
-		}
-	}
-	return false
-}
-
-// hasRival reports whether the source has as many files of another sender as of s.
-func (o *ownership) hasRival(s *earlierSender) bool {
-	for i := range o.earlier {
-		if rival := &o.earlier[i]; rival != s && !rival.isUnknown && rival.overlap.common >= s.overlap.common {
-			return true
-		}
-	}
-	return false
+	return c.hasAll()
 }
 
 // isSeparate reports whether the pusher and an earlier sender are two. A name shows that, and so do pushes in turn with different files.
@@ -379,9 +360,6 @@ func (o *ownership) after(placed map[manifest.Path]*loop.Ancestor, skip map[mani
 	}
 	me := o.me
 	me.Paths = pathSumsOf(slices.Concat(inSource, patched, lists.Filter(others, isStillMine)))
-	if ousted := o.ousted(placed); len(ousted) > 0 {
-		me.Ousted = ousted
-	}
 
 	isSame := func(a, b sender) bool { return a.ID == b.ID && a.Name == b.Name && slices.Equal(a.Paths, b.Paths) }
 	if slices.EqualFunc(append(slices.Clip(senders), me), o.before.Senders, isSame) {
@@ -392,30 +370,6 @@ func (o *ownership) after(placed map[manifest.Path]*loop.Ancestor, skip map[mani
 	me.First, me.Last = cmp.Or(me.First, next.Changes), next.Changes
 	next.Senders = append(senders[max(0, len(senders)+1-maxSenders):], me)
 	return next, true
-}
-
-// ousted returns the next value of sender.Ousted, or nothing if it stays. A pusher takes it over from the sender that it continues.
-func (o *ownership) ousted(placed map[manifest.Path]*loop.Ancestor) (inherited pathSums) {
-	var names []manifest.Path
-	for _, s := range o.earlier {
-		if s.relation != continued {
-			continue
-		}
-		if len(s.Ousted) > 0 {
-			inherited = s.Ousted
-		}
-		for p := range o.gone {
-			_, isDeleted := placed[p]
-			if name := withoutVersion(p); isDeleted && s.overlap.own > 0 && s.Paths.has(p) && !o.added[name] {
-				names = append(names, name)
-			}
-		}
-	}
-
-	if len(names) == 0 {
-		return inherited
-	}
-	return pathSumsOf(names)
 }
 
 // remaining returns the paths that the tree has after a push: those that the source has too, and the others.

@@ -81,13 +81,22 @@ func TestWhoseFilesAPushDeletes(t *testing.T) {
 		},
 		"a pipeline on new machines": {
 			{"run1", "a b c_1.0.car", "", "a b c_1.0.car"},
-			{"run2", "a=2 c_1.1.car", "deleted:b deleted:c_1.0.car", "a c_1.1.car"},
-			{"run3", "a=3", "deleted:c_1.1.car", "a"},
+			{"run2", "a=2 b c_1.0.car d", "", "a b c_1.0.car d"},
+			{"run3", "a=2 c_1.1.car d", "held:b held:c_1.0.car", "a b c_1.0.car c_1.1.car d"},
+		},
+		"a pipeline that gets a name with a new version": {
+			{"run1", "a c_1.0.car", "", "a c_1.0.car"},
+			{"name:p", "a c_1.1.car", "deleted:c_1.0.car", "a c_1.1.car"},
+		},
+		"a cluster with most files of a folder": {
+			{"orders", "a b c", "", "a b c"},
+			{"cluster:1", "a b", "held:c", "a b c"},
 		},
 		"a pipeline beside a team": {
 			{"run1", "a b c", "", "a b c"},
 			{"name:team", "t", "other:a", "a b c t"},
-			{"run2", "a b", "deleted:c other:t", "a b t"},
+			{"run2", "a b c", "other:t", "a b c t"},
+			{"run2", "a b", "other:t", "a b t"},
 		},
 		"a pipeline that gets a name": {
 			{"run1", "a b c", "", "a b c"},
@@ -108,13 +117,13 @@ func TestWhoseFilesAPushDeletes(t *testing.T) {
 		"one sender after an upgrade": {
 			{"orders", "a b c", "", "a b c"},
 			{sender: forgetSenders},
-			{"orders", "a b", "deleted:c", "a b"},
-			{"orders", "a", "", "a"},
+			{"orders", "a b", "held:c", "a b c"},
+			{"orders", "a", "held:c", "a c"},
 		},
 		"teams with the same connectors": {
 			{"orders", "c1 c2 o_1.0", "", "c1 c2 o_1.0"},
-			{"billing", "b c1 c2", "deleted:o_1.0", "b c1 c2"}, // it looks like a pipeline that has moved
-			{"orders", "c1 c2 o_1.1", "held:b", "b c1 c2 o_1.1"},
+			{"billing", "b c1 c2", "held:o_1.0", "b c1 c2 o_1.0"},
+			{"orders", "c1 c2 o_1.1", "other:b", "b c1 c2 o_1.1"},
 			{"billing", "b c1 c2", "other:o_1.1", "b c1 c2 o_1.1"},
 			{"orders", "c1 c2 o_1.2", "other:b", "b c1 c2 o_1.2"},
 			{"billing on a new machine", "b c1 c2", "other:o_1.2", "b c1 c2 o_1.2"},
@@ -139,9 +148,8 @@ func TestWhoseFilesAPushDeletes(t *testing.T) {
 		},
 		"a pipeline on two agents that adds and drops files": {
 			{"agent1", "a b c", "", "a b c"},
-			{"agent2", "a b d", "deleted:c", "a b d"},
-			{"agent1", "a b e", "deleted:d", "a b e"},
-			{"agent2", "a b", "deleted:e", "a b"},
+			{"agent2", "a b d", "held:c", "a b c d"},
+			{"agent1", "a b e", "other:d", "a b d e"},
 		},
 		"a pipeline that gets a name and drops a file": {
 			{"run1", "a b c", "", "a b c"},
