@@ -114,12 +114,12 @@ func (o *oracle) restored(n *vcluster.Node, part vcluster.Part, taken snapshot, 
 	case vcluster.TreesOnly:
 		o.note(n, restoredTrees)
 		m.backup = n.Files()
-		o.noteSingleOldFile(n, before, m.backup)
 	}
 }
 
-// noteSingleOldFile takes a restore that has changed only one file for an edit.
+// noteSingleOldFile takes a copy with new times for an edit, if it has changed only one file.
 func (o *oracle) noteSingleOldFile(n *vcluster.Node, before, after vcluster.Files) {
+	defer o.lock()()
 	changed := maps.Clone(before)
 	maps.Copy(changed, after)
 	maps.DeleteFunc(changed, func(file, _ string) bool { return before[file] == after[file] })

@@ -36,6 +36,9 @@ func (s *session) putBack(args []string) error {
 		return fmt.Errorf("%q is not rsync, tar or cp", program)
 	}
 	s.oracle.restored(s.node, vcluster.TreesOnly, taken, before)
+	if program == "cp" {
+		s.oracle.noteSingleOldFile(s.node, before, s.node.Files())
+	}
 	s.oracle.writtenOver(before, s.node.Files(), program == "cp")
 	return nil
 }

@@ -257,8 +257,10 @@ func (l *Loop) advanceInquiry() {
 	switch {
 	case !l.awaitTime(q.last.Add(pause)):
 		l.askGateway(l.cfg.Settle)
-	case !q.provenance.MayBeRestore() || q.others != nil:
+	case q.provenance.Holds():
 		l.endInquiry(*q.provenance)
+	case !q.provenance.MayBeRestore() || q.others != nil:
+		l.endInquiry(oldfiles.Conclude(l.inquiryFacts()))
 	case !q.othersAsked: // a backup of the whole product may undo only one change in this tree
 		q.othersAsked = true
 		l.emit(AskOtherTrees{})
@@ -372,7 +374,7 @@ func (c Config) LooksRestored(looks []Observation, ancestors *AncestorMap, had m
 			findings[obs.Path] = found
 		}
 	}
-	return oldfiles.Decide(c.factsAbout(findings, ancestors, had)) == oldfiles.Restored
+	return oldfiles.Conclude(c.factsAbout(findings, ancestors, had)) == oldfiles.Restored
 }
 
 // factsAbout returns what is needed to judge findings on a disk that had some ancestors, and a revision.

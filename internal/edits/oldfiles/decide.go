@@ -123,6 +123,24 @@ func Decide(f Facts) Provenance {
 	return Edited
 }
 
+// Conclude is Decide for findings to which no more will follow. A path that has gone back in time is no edit then,
+// however little it undoes, because last night's backup may lack just one change.
+func Conclude(f Facts) Provenance {
+	provenance := Decide(f)
+	if provenance.Holds() || provenance == Installed {
+		return provenance
+	}
+
+	e := collect(f)
+	switch {
+	case e.older == 0 && e.backdated.paths == 0:
+		return Edited
+	case e.keptTimes >= manyFiles && e.backdated.paths > 0 && e.unknown == 0:
+		return e.heldAs()
+	}
+	return Doubtful // `cp -p` of an earlier version leaves the same
+}
+
 // continuesUnpack reports whether the findings in a new installation are the rest of its archive.
 func (e evidence) continuesUnpack() bool {
 	goesBack := e.olderUnknown+e.backdated.returned > 0

@@ -115,6 +115,34 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+func TestConclude(t *testing.T) {
+	const first = "a=a1 b=b1 c=c1 d=d1 e=e1,"
+	for _, c := range []struct {
+		name                string
+		facts               Facts
+		revisions, findings string
+		want                Provenance
+	}{
+		{"the backup lacks one new file", Facts{}, "n=n1", "n=~", Doubtful},
+		{"it lacks one update", Facts{}, "a=a2", "a=a1~", Doubtful},
+		{"it lacks one deletion", Facts{}, "a=", "a=a1~", Doubtful},
+		{"it is older than the history", Facts{}, "a=a2", "a=forgotten~", Doubtful},
+		{"the same in a product", Facts{HasStockFiles: true}, "a=a2", "a=forgotten~", Doubtful},
+		{"it has no file yet", Facts{Emptied: true}, "a= b= c= d=", "e=~", Doubtful},
+		{"tar has written all files", Facts{}, "a=a2", "a=a1~ b=b1~ c=c1~ d=d1~", Restored},
+
+		{"rm", Facts{}, "n=n1", "n=", Edited},
+		{"git checkout of an earlier commit", Facts{}, "a=a2 n=n1", "a=a1 n=", Edited},
+		{"a new file that was built earlier", Facts{}, "a=a2", "n=n1~", Edited},
+		{"the same files with old times", Facts{}, "a=a2", "a=a2~ b=b1~ c=c1~", Edited},
+		{"the rest of an archive", Facts{InstalledAt: int64(time.Minute)}, "", "a=stock~", Installed},
+	} {
+		if got := Conclude(withFiles(c.facts, first+c.revisions, c.findings)); got != c.want {
+			t.Errorf("%s: got verdict %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
 func TestFixedTimesShowNoRestore(t *testing.T) {
 	facts := withFiles(Facts{}, "a=a1 b=b1, a=a2, b=b2", "a=a1~ b=b1~")
 	for p, found := range facts.Findings {

@@ -24,6 +24,7 @@ type evidence struct {
 	keepsLaterUpdate bool // an untouched file beside a finding was updated after an undone change
 	mostWritten      bool // more files have a finding than not
 
+	older         int // paths with other content that have gone back in time
 	rewritten     int
 	keptTimes     int // rewritten files that have not got a newer time
 	unknown       int // content that the history lacks
@@ -103,6 +104,10 @@ func collect(f Facts) (e evidence) {
 			if f.InstalledAt-found.Modified > int64(archiveAge) {
 				e.ancient++
 			}
+		}
+
+		if found.Older() && !found.Rewritten() {
+			e.older++
 		}
 
 		undone := undoneBy(found, changes[p])

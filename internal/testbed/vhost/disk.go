@@ -117,6 +117,25 @@ func (image Image) Restore(dir string) error {
 			return err
 		}
 	}
+	return image.restoreDirTimes(dir)
+}
+
+// restoreDirTimes gives a directory and those below it their times again, as `rsync -a` does.
+func (image Image) restoreDirTimes(dir string) error {
+	for _, path := range slices.Sorted(maps.Keys(image)) {
+		was := image[path]
+		if !was.mode.IsDir() || path != dir && !strings.HasPrefix(path, dir+"/") {
+			continue
+		}
+
+		is, err := os.Stat(path)
+		if err == nil && !is.ModTime().Equal(was.mtime) {
+			err = os.Chtimes(path, was.mtime, was.mtime)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
