@@ -58,6 +58,7 @@ func (n *node) loopConfig() loop.Config {
 	cfg.LocalTarget = n.localTarget
 	cfg.IsChangeWithheld = n.isChangeWithheld
 	cfg.IsRefusedCopy = n.isRefusedCopy
+	cfg.StandIns = n.standIns
 
 	if opt.configured != nil {
 		opt.configured(&cfg)
@@ -91,6 +92,11 @@ func (n *node) isChangeWithheld(p manifest.Path, _ int64, _ bool) bool {
 
 // isRefusedCopy implements loop.Config.IsRefusedCopy. The gateways refuse each eighth revision.
 func (n *node) isRefusedCopy(_ manifest.Path, rev manifest.Revision, _ int64) bool { return rev%8 == 0 }
+
+// standIns implements loop.Config.StandIns. While a hold keeps a change of the locked file from the node, that file counts as one.
+func (n *node) standIns() map[manifest.Path]bool {
+	return map[manifest.Path]bool{lockedFile: n.isChangeWithheld(lockedFile, 0, true)}
+}
 
 // localTarget implements loop.Config.LocalTarget.
 func (n *node) localTarget(e manifest.Entry) (string, error) {

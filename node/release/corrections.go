@@ -47,6 +47,17 @@ func (g *Gate) IsRefusedCopy(p manifest.Path, rev manifest.Revision, before int6
 	})
 }
 
+// StandIns implements loop.Config.StandIns.
+func (g *Gate) StandIns() map[manifest.Path]bool {
+	newest, _ := g.Log.View(g.cfg.Tree)
+	if !takeback.WaitsAtCanary(newest.Rollout) {
+		return nil
+	}
+
+	waiting, _ := g.Log.Since(g.cfg.Tree, newest.Rollout.Base)
+	return takeback.StandIns(waiting)
+}
+
 // WithholdsChangeOf implements loop.Config.IsChangeWithheld.
 func (g *Gate) WithholdsChangeOf(p manifest.Path, before int64, evenIfGood bool) bool {
 	if g.cfg.Follower == nil {

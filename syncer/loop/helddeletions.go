@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/edits/deletions"
+	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -36,6 +37,11 @@ type heldDeletions struct {
 // A file that has come back empty is still missing.
 func (n Note) holdsDeletion() bool {
 	return n.Guard == GuardMassDelete && (n.Entry.Absent() || isEmptyFile(n.Entry))
+}
+
+// isAboveLimit reports whether a deletion is held for the number of missing files.
+func (n Note) isAboveLimit() bool {
+	return n.holdsDeletion() && repair.ParseReason(n.Why).Cause != repair.RetiresService
 }
 
 // add records the hold of a file.
@@ -180,7 +186,7 @@ func (s Status) CurrentNotes() map[manifest.Path]Note {
 	}
 	notes, why := maps.Clone(s.Notes), heldDeletionReason(s.Notes, s.committed)
 	for p, n := range notes {
-		if n.holdsDeletion() {
+		if n.isAboveLimit() {
 			n.Why = why
 			notes[p] = n
 		}
@@ -191,7 +197,7 @@ func (s Status) CurrentNotes() map[manifest.Path]Note {
 // current returns the note of p as CurrentNotes has it.
 func (m *noteMap) current(p manifest.Path, committed *manifest.Manifest) Note {
 	n := m.at(p)
-	if n.holdsDeletion() {
+	if n.isAboveLimit() {
 		n.Why = heldDeletionReason(m.byPath, committed)
 	}
 	return n

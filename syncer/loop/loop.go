@@ -58,6 +58,8 @@ type Config struct {
 	// IsRefusedCopy reports whether a revision of a file is another node's copy from before some time, and a gateway has refused it.
 	// A later edit of that file then loses no conflict against it. It may be nil.
 	IsRefusedCopy func(p manifest.Path, rev manifest.Revision, before int64) bool
+	// StandIns returns the copies that wait at their canary, and have replaced a file that the other gateways still run. It may be nil.
+	StandIns func() map[manifest.Path]bool
 	// LocalTarget returns where a link into another tree leads on this node, or why it cannot be written. It may be nil.
 	LocalTarget func(manifest.Entry) (string, error)
 	// Order is how the gateway wants files to come and go.

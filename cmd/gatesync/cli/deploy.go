@@ -80,9 +80,10 @@ func (a *app) deployCmd() *cobra.Command {
 		Short: "Run a command, and commit what it changes in a tree as one revision",
 		Long: `Run a command that writes into a tree, and commit everything that it has changed as
 one revision. While the command runs, nothing leaves this node, changes of other
-nodes wait, and the apply hook does not run. The deletion guard applies only with
---guard; without it, an empty tree is committed after a warning. The check hook and
-the rollout apply, and the result is reported as publish reports it.
+nodes wait, and the apply hook does not run. A deployment that leaves a folder like
+carbonapps without any of its three or more artifacts is refused. The limit of the
+deletion guard applies only with --guard. The check hook and the rollout apply, and
+the result is reported as publish reports it.
 
 Nothing is committed if the command fails, is interrupted or runs longer than
 --timeout, if the check refuses the files, or if another node has changed one of

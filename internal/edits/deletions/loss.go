@@ -37,6 +37,11 @@ type Missing struct {
 	Unused   bool // it was new a short time ago, and has replaced no file
 	// Displaced is true if a directory has its path now. Such a file counts as lost, but only a deletion causes a hold.
 	Displaced bool
+	// Announced is true if the gateway has deleted it because a user asked for that.
+	Announced bool
+	// StandsIn is true if it has replaced a version that the other gateways still run, and waits at its canary.
+	// Its deletion would take that version from them.
+	StandsIn bool
 }
 
 // isRoutine reports whether programs delete a file all the time, so that even the last files of a tree may go.
@@ -76,6 +81,8 @@ type Change struct {
 	WasEmptied bool
 	// NewRoot is true if another directory has replaced the root. An empty one is held even if the tree has only one file.
 	NewRoot bool
+	// IsWanted is true if an operator has approved the directory as it is, so that only an empty one is held.
+	IsWanted bool
 	// LostBefore is the number of files that recent changes have lost, beside those in Missing.
 	LostBefore int
 	// Tree is the name of the tree. It may be empty.
@@ -94,14 +101,19 @@ type Loss struct {
 	Refilled map[int]int
 	// Copies has the files that are no loss because their original is there. They stay no loss if it changes later.
 	Copies map[int]bool
+	// Folders are a reason for Hold. A file that was moved out of one counts as lost.
+	Folders []EmptiedFolder
+	// StandIns are another reason: the files with Missing.StandsIn that nothing replaces.
+	StandIns []manifest.Path
 }
 
 // Judge decides whether a change may be replicated. It must be held if it loses more files than the limit
-// allows, or if it keeps or replaces nothing of a tree that has more than one file. New files that succeed
-// none have no effect on the result.
+// allows, if it keeps or replaces nothing of a tree that has more than one file, if it empties a deployment folder,
+// or if it deletes a copy that stands in for what the other gateways run. New files that succeed none have no effect on the limit.
 func Judge(limit manifest.DeleteLimit, c Change) Loss {
 	m := newMatcher(c.Missing, c.New)
-	v := Loss{Moved: m.moves()}
+	v := Loss{Folders: c.EmptiedFolders()}
+	v.Moved = m.moves(func(f Missing) bool { return !isIn(v.Folders, f.Path) })
 	left, held := c.left(v.Moved), c.count(Held)
 	mayEmpty := c.revokesLastFew()
 	v.Emptied = left == 0 && !mayEmpty && (c.count(Pending) > 1 || held > 0 || c.NewRoot)
@@ -123,7 +135,11 @@ func Judge(limit manifest.DeleteLimit, c Change) Loss {
 	if c.MaxSize > 0 {
 		v.Size = min(v.Size, c.MaxSize)
 	}
-	v.Hold = (v.Emptied || limit.Exceeded(v.Lost, v.Size)) && !c.onlyDisplaces(v.Moved)
+
+	v.StandIns = m.lostStandIns()
+	losesTooMany := v.Emptied || !c.IsWanted && limit.Exceeded(v.Lost, v.Size)
+	retiresServices := len(v.Folders) > 0 || len(v.StandIns) > 0
+	v.Hold = (losesTooMany || retiresServices) && !c.onlyDisplaces(v.Moved)
 	return v
 }
 
@@ -138,7 +154,9 @@ func (c Change) revokesLastFew() bool {
 }
 
 // Moves returns only the Loss.Moved of a change.
-func Moves(missing []Missing, arrived []New) map[int]int { return newMatcher(missing, arrived).moves() }
+func Moves(missing []Missing, arrived []New) map[int]int {
+	return newMatcher(missing, arrived).moves(func(Missing) bool { return true })
+}
 
 // onlyDisplaces reports whether files have become directories, and all other missing files were moved.
 func (c Change) onlyDisplaces(moved map[int]int) (displaces bool) {

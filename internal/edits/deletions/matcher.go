@@ -85,6 +85,11 @@ func (m *matcher) uncommitted() int {
 	return lists.Count(m.open, func(i int) bool { return m.missing[i].Stage != Done })
 }
 
+// lostStandIns returns Loss.StandIns.
+func (m *matcher) lostStandIns() []manifest.Path {
+	return lists.Collect(m.open, func(i int) (manifest.Path, bool) { return m.missing[i].Path, m.missing[i].StandsIn })
+}
+
 // refills pairs missing files with the staged files that were moved into their directory. Such a move brings
 // a new file, as in `mv conf.new conf`. Any other move replaces nothing, because the gateway had that file before.
 func (m *matcher) refills(moved map[int]int) map[int]int {
@@ -117,13 +122,14 @@ func (m *matcher) excuseSuperseded(lost []int) {
 
 // moves pairs files with equal content. A move may also be a copy that is followed by a deletion after
 // a pause, unless the copy is a backup.
-func (m *matcher) moves() map[int]int {
+func (m *matcher) moves(mayMove func(Missing) bool) map[int]int {
 	latest := map[Content]time.Time{}
 	for _, f := range m.missing {
 		latest[f.Content] = lists.Latest(latest[f.Content], f.Since)
 	}
 	pairs := pair(m, contentKey, func(f Missing, to New) bool {
-		return m.belongsTo(f, to, latest[f.Content]) || to.Since.Sub(latest[f.Content]) > maxPause && !isBackup(to.Path)
+		isLateCopy := to.Since.Sub(latest[f.Content]) > maxPause && !isBackup(to.Path)
+		return mayMove(f) && (m.belongsTo(f, to, latest[f.Content]) || isLateCopy)
 	})
 	m.take(pairs)
 	return pairs

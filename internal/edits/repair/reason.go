@@ -26,12 +26,13 @@ type Cause uint8
 
 // The causes.
 const (
-	ByGuard     Cause = iota // the guard of the note says it all; for the check, that is a refusal
-	NotTried                 // the check has passed the edit, and its gateway cannot try it now
-	HalfPair                 // a key or a certificate waits for the other one
-	Doubtful                 // old files may be a rollback, so only a user may replace them
-	StillNamed               // another file names what the edit removes
-	ToOtherTree              // the path is a link to a folder of another tree, through which the gateway reads that one
+	ByGuard        Cause = iota // the guard of the note says it all; for the check, that is a refusal
+	NotTried                    // the check has passed the edit, and its gateway cannot try it now
+	HalfPair                    // a key or a certificate waits for the other one
+	Doubtful                    // old files may be a rollback, so only a user may replace them
+	StillNamed                  // another file names what the edit removes
+	ToOtherTree                 // the path is a link to a folder of another tree, through which the gateway reads that one
+	RetiresService              // the deletion is within the limit of the guard, but takes from all gateways what they serve
 )
 
 // stillNamed is the label of a removal that is held for StillNamed.
@@ -39,7 +40,7 @@ const stillNamed = "still named"
 
 var causePrefixes = [...]string{
 	NotTried: Untried, HalfPair: AwaitsPair + ": ", Doubtful: "this may be a rollback or a restored backup: ", StillNamed: stillNamed + ": ",
-	ToOtherTree: "it is a link into another tree: ",
+	ToOtherTree: "it is a link into another tree: ", RetiresService: "this would retire services on all gateways: ",
 }
 
 // Reason says why a path is held. It is stored and sent as text, which older versions show as it is.

@@ -115,6 +115,7 @@ func (p *parts) connectGateway(settings *syncer.Config, released *release.Gate) 
 	settings.GatewayStopped = released.GatewayStopped
 	settings.Loop.IsChangeWithheld = released.WithholdsChangeOf
 	settings.Loop.IsRefusedCopy = released.IsRefusedCopy
+	settings.Loop.StandIns = released.StandIns
 	if released.HasHooks() {
 		p.connectPair(settings, released)
 	}

@@ -1,0 +1,94 @@
+package deletions
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/kinds/bypath"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// minArtifacts is from how many artifacts on the loss of a whole deployment folder looks like an accident.
+const minArtifacts = 3
+
+// EmptiedFolder is a deployment folder that a change leaves without any artifact.
+type EmptiedFolder struct {
+	Path      manifest.Path // "" is the root of the tree
+	Artifacts int           // how many it loses
+}
+
+// Name returns the folder as a message names it.
+func (f EmptiedFolder) Name() string { return cmp.Or(string(f.Path), "the tree") }
+
+// EmptiedFolders returns the deployment folders that lose all their artifacts, in path order.
+// The limit of the guard counts the whole tree, so it cannot see that a gateway is left with nothing to serve.
+func (c Change) EmptiedFolders() (emptied []EmptiedFolder) {
+	if c.IsWanted || c.Present == nil {
+		return nil
+	}
+
+	lost := c.lostArtifacts()
+	maps.DeleteFunc(lost, func(_ manifest.Path, artifacts map[manifest.Path]bool) bool { return len(artifacts) < minArtifacts })
+	if len(lost) == 0 {
+		return nil
+	}
+
+	keepFolderOf := func(f File) {
+		if artifact, isDeployed := artifactOf(f.Path); isDeployed && f.Content.Digest != manifest.DigestOf(nil) {
+			delete(lost, artifact.Dir())
+		}
+	}
+	for _, f := range c.New {
+		keepFolderOf(f.File)
+	}
+	for f := range c.Present {
+		keepFolderOf(f)
+	}
+
+	for _, folder := range slices.Sorted(maps.Keys(lost)) {
+		emptied = append(emptied, EmptiedFolder{Path: folder, Artifacts: len(lost[folder])})
+	}
+	return emptied
+}
+
+// lostArtifacts returns by folder the artifacts that the other gateways still have, and that no deployment folder has got.
+func (c Change) lostArtifacts() map[manifest.Path]map[manifest.Path]bool {
+	deployedAnew := map[Content]bool{}
+	for _, f := range c.New {
+		if _, isDeployed := artifactOf(f.Path); isDeployed {
+			deployedAnew[f.Content] = true
+		}
+	}
+
+	lost := map[manifest.Path]map[manifest.Path]bool{}
+	for _, f := range c.Missing {
+		artifact, isDeployed := artifactOf(f.Path)
+		if !isDeployed || f.Stage == Done || f.Announced || deployedAnew[f.Content] {
+			continue
+		}
+		if lost[artifact.Dir()] == nil {
+			lost[artifact.Dir()] = map[manifest.Path]bool{}
+		}
+		lost[artifact.Dir()][artifact] = true
+	}
+	return lost
+}
+
+// isIn reports whether a file belongs to an artifact of one of some folders.
+func isIn(folders []EmptiedFolder, p manifest.Path) bool {
+	artifact, isDeployed := artifactOf(p)
+	return isDeployed && slices.ContainsFunc(folders, func(f EmptiedFolder) bool { return f.Path == artifact.Dir() })
+}
+
+// artifactOf is bypath.Artifact. No gateway reads a folder inside a backup or a staged release.
+func artifactOf(p manifest.Path) (manifest.Path, bool) {
+	name, isDeployed := bypath.Artifact(string(p))
+	if !isDeployed {
+		return "", false
+	}
+
+	artifact := manifest.Path(name)
+	_, isStaged := stagedFor(artifact)
+	return artifact, !isStaged && !isBackup(artifact.Dir())
+}

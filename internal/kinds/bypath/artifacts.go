@@ -1,0 +1,41 @@
+package bypath
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+)
+
+// Artifact returns the service to which a file belongs, if a gateway deploys that from a deployment folder.
+// The result is the file itself, or the directory of an unpacked web application. Its parent is the deployment folder.
+func Artifact(file string) (artifact string, isDeployed bool) {
+	if application, _, isUnpacked := strings.Cut(file, "/WEB-INF/"); isUnpacked {
+		return application, isAmongWebApplications(application) && !isStockApplication(application)
+	}
+
+	isWAR := path.Ext(file) == ".war" && isAmongWebApplications(file)
+	return file, isWAR || isSite(file) || carbon.IsService(file)
+}
+
+// MayBeSaved reports whether a gateway may write a file when a user saves something there.
+func MayBeSaved(file string) bool { return carbon.IsSynapseFile(file) }
+
+// IsNamedLikeASave reports whether a file has a name that a gateway gives to what its users save.
+func IsNamedLikeASave(file string) bool { return carbon.IsNamedByPublisher(file) }
+
+func isAmongWebApplications(name string) bool {
+	dir := path.Dir(name)
+	return dir == "." || path.Base(dir) == "webapps"
+}
+
+// isStockApplication reports whether a new servlet container has a directory, which thus shows nothing about a deployment.
+func isStockApplication(dir string) bool {
+	return slices.Contains([]string{"ROOT", "docs", "examples", "manager", "host-manager"}, path.Base(dir))
+}
+
+func isSite(file string) bool {
+	dir := path.Dir(file)
+	return dir == "sites-enabled" || dir == "conf.d" && path.Ext(file) == ".conf"
+}
