@@ -180,6 +180,14 @@ func (d fixedDaemon) ReadTree(context.Context, *pb.ReadTreeRequest, ...grpc.Call
 	return &treeStream{next: res}, nil
 }
 
+func (fixedDaemon) Log(context.Context, *pb.LogRequest, ...grpc.CallOption) (pb.Local_LogClient, error) {
+	return noCommits{}, nil
+}
+
+type noCommits struct{ grpc.ClientStream }
+
+func (noCommits) Recv() (*pb.Commit, error) { return nil, io.EOF }
+
 type treeStream struct {
 	grpc.ClientStream
 	next *pb.ReadTreeResponse

@@ -75,13 +75,9 @@ func (g *Gate) isImport(c manifest.Changeset, view manifest.View) bool {
 	return !last.IsZero() && last.UnixNano() < began
 }
 
-// markSaves names the edits that users have made through the gateway, if a rollout may get them.
+// markSaves names the edits that users have made through the gateway. Rollouts and `publish` do not undo those.
 func (g *Gate) markSaves(c *manifest.Changeset) {
 	if g.cfg.Follower == nil || c.Message != "" {
-		return
-	}
-	view, _ := g.Log.View(g.cfg.Tree)
-	if view.Rollout == nil && g.CommandRollout() == nil {
 		return
 	}
 

@@ -35,7 +35,8 @@ is refused, and so is a loss above guard.max_delete, unless you add --force.
 
 Identical files are skipped. Files that differ are overwritten and keep their mode.
 If nothing differs, no revision is created. With --expect, nothing is committed if
-one of the files has changed after the given revision.
+one of the files has changed after the given revision. Without --force, no earlier
+version replaces a save of WSO2's Publisher, and --delete removes no saved API.
 
 If the tree has a check hook, the files must pass it first, unless you add --no-check.
 The command waits until every live node has the files and has run its hooks, then
@@ -54,7 +55,7 @@ interruption. --if-changed skips that wait.`,
 	fl.BoolVar(&p.Place, "place", false, "put each file where WSO2 deploys it, and remove the versions that it replaces")
 	fl.StringArrayVar(&p.Remove, "remove", nil, "delete this path from the tree, recursively (repeatable)")
 	fl.BoolVar(&p.Delete, "delete", false, "delete what the published directories have in the tree, but not in the source")
-	fl.BoolVar(&p.Force, "force", false, "accept a path that no gateway reads; with --delete, also an empty source and a mass deletion")
+	fl.BoolVar(&p.Force, "force", false, "undo saves, and accept a path that no gateway reads, an empty source or a mass deletion")
 	countVar(fl, &p.Expect, "expect", "refuse if one of the files has changed after this revision")
 	var rollout string
 	fl.StringVar(&rollout, "rollout", "",
@@ -65,8 +66,8 @@ interruption. --if-changed skips that wait.`,
 		if len(args) == 0 && len(p.Remove) == 0 {
 			return usage(cmd, errors.New("name the files, or . for all that are in the directory"))
 		}
-		if p.Force && !p.Delete && (p.Place || len(args) == 0) {
-			return usage(cmd, errors.New("--force has a meaning only with --delete, or for files whose folder you choose"))
+		if p.Force && !p.Delete && len(args) == 0 {
+			return usage(cmd, errors.New("--force has a meaning only for files that you publish"))
 		}
 		if p.Place && (p.To != "" || p.Delete) {
 			return usage(cmd, errors.New("--place chooses the folders and the deletions itself: omit it, or omit --to and --delete"))

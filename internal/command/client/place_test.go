@@ -45,6 +45,14 @@ func (e *emptyTree) ReadTree(
 	return &oneAnswer{}, nil
 }
 
+func (*emptyTree) Log(context.Context, *pb.LogRequest, ...grpc.CallOption) (pb.Local_LogClient, error) {
+	return noCommits{}, nil
+}
+
+type noCommits struct{ grpc.ClientStream }
+
+func (noCommits) Recv() (*pb.Commit, error) { return nil, io.EOF }
+
 func TestPlaceNeverAsksForTheWholeTree(t *testing.T) {
 	info, err := os.Stat("place_test.go")
 	if err != nil {

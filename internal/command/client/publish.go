@@ -27,7 +27,7 @@ type PublishOptions struct {
 	// Place puts each file where the gateway deploys it, instead of below To, and removes the files that it replaces.
 	Place bool
 	// Delete removes what the source lacks from each directory that is published. MaxDelete has the limit
-	// of each tree's guard. Force overrides the guard, and accepts a directory without files and a path that no gateway reads.
+	// of each tree's guard. Force overrides the guard, undoes saves, and accepts a directory without files and a path that no gateway reads.
 	Delete, Force bool
 	MaxDelete     map[string]manifest.DeleteLimit
 	Preview       bool // nothing will be committed, so the guard only warns
@@ -299,7 +299,13 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 			return nil, err
 		}
 	}
+
 	changes := history.Changes(is, want)
+	if !p.Force {
+		if err := p.guardSaves(ctx, changes); err != nil {
+			return nil, err
+		}
+	}
 	if p.Expect == 0 {
 		return changes, nil
 	}
