@@ -177,3 +177,32 @@ func testOnlyItsOwnKeyBringsADepartedNodeBack(t testing.TB) {
 		t.Errorf("the return of a node that was removed after it had left: %v", err)
 	}
 }
+
+//test:medium
+func TestAMemberThatIsOffDuringARemovalComesBack(t *testing.T) {
+	vhost.Parallel(t, testAMemberThatIsOffDuringARemovalComesBack)
+}
+
+// All members that it knows are retired meanwhile, so only a stranger can bring its log up to date.
+func testAMemberThatIsOffDuringARemovalComesBack(t testing.TB) {
+	g, _ := keyedTrio(t)
+	g[2].cfg.Listen = g[2].address()
+	g[2].stop()
+
+	var later [3]*gateway
+	for i := range later {
+		later[i] = newGateway(t, fmt.Sprint("new", i))
+		if err := later[i].join(g[0], g[0].token(time.Minute, 1)); err != nil {
+			t.Fatal(err)
+		}
+		later[i].run()
+	}
+	for _, retired := range g[:2] {
+		eventually(t, func() error { return later[0].remove(retired.cfg.Name, false) })
+		retired.stop()
+	}
+	later[0].write("file", "while gw3 was off")
+
+	g[2].serve()
+	waitForFile(t, "file", "while gw3 was off", g[2])
+}
