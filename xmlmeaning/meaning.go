@@ -51,15 +51,11 @@ func Parse(r io.Reader) (Document, error) {
 }
 
 func (d Dialect) parse(r io.Reader) (Document, error) {
-	doc, err := io.ReadAll(r)
+	doc, err := readText(r)
 	if err != nil {
 		return Document{}, err
 	}
-	if doc, err = toUTF8(doc); err != nil {
-		return Document{}, err
-	}
 	decoder := xml.NewDecoder(bytes.NewReader(doc))
-	decoder.CharsetReader = func(_ string, converted io.Reader) (io.Reader, error) { return converted, nil }
 	p := printer{dialect: d, spaces: &namespaces{bound: map[string][]string{}, used: map[string]bool{"": true}}}
 	for {
 		from := decoder.InputOffset()

@@ -11,7 +11,7 @@ import (
 // WellFormed returns why a document is not well-formed XML, or nil. It does not look into the
 // declarations of a document type, so a document with entities of its own is read leniently.
 func WellFormed(doc []byte) error {
-	doc, err := toUTF8(doc)
+	doc, err := readText(bytes.NewReader(doc))
 	if err != nil {
 		return err
 	}

@@ -47,8 +47,8 @@ func TestCheckGetsTheEnvironmentOfAUnitWithAWrapper(t *testing.T) {
 
 func TestTheUnitChoosesTheProgramOfItsTest(t *testing.T) {
 	m := system.Machine{Proc: kindtest.Install(t, map[string]string{
-		"7/cmdline": "nginx: master process /opt/nginx", "7/status": "Uid: 0 0",
-		"8/cmdline": "nginx: master process /opt/nginx", "8/status": "Uid: 33 33",
+		"7/cmdline": "nginx: master process /opt/nginx", "7/status": "Uid:\t0\t0",
+		"8/cmdline": "nginx: master process /opt/nginx", "8/status": "Uid:\t33\t33",
 	})}
 	for start, want := range map[string]string{
 		"/sbin/nginx -p /web": "/sbin/nginx -t -p /web", "/sbin/haproxy": "", "wrapper\nMainPID=7": "/opt/nginx -t", "wrapper\nMainPID=8": "",

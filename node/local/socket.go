@@ -1,16 +1,15 @@
 package local
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -239,11 +238,10 @@ func withSocketPath(dataDir string, fn func(path string) error) error {
 
 // stopped reports whether a signal has stopped a process.
 func stopped(pid int) bool {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	process, err := procfs.NewProc(pid)
 	if err != nil {
 		return false
 	}
-	// The name before the state may contain anything, even a closing bracket.
-	rest := strings.TrimSpace(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	return strings.HasPrefix(rest, "T")
+	stat, err := process.Stat()
+	return err == nil && stat.State == "T"
 }

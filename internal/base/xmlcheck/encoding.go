@@ -125,5 +125,6 @@ func (s *scanner) useCharset(name string) {
 		}
 		return
 	}
+	s.guessed = true
 	s.fail("Java does not know the encoding %.40q, or the file is not saved in it", name)
 }

@@ -2,6 +2,7 @@ package xmlcheck
 
 import (
 	"bytes"
+	"encoding/xml"
 	"io"
 	"regexp"
 
@@ -18,24 +19,33 @@ var (
 	anyDeclaration   = regexp.MustCompile(`^<\?xml\s[^>]*>`)
 )
 
+// NewDecoder returns a lenient reader of a document in any encoding that Check accepts. It also accepts unknown entities.
+func NewDecoder(doc io.Reader) *xml.Decoder {
+	text, _ := Text(doc)
+	decoder := xml.NewDecoder(text)
+	decoder.Strict = false
+	return decoder
+}
+
 // Text returns a document as XML 1.0 in UTF-8, without its declaration. So encoding/xml can read each document that Check passes.
-// A character of an encoding without a decoder becomes U+FFFD. It reads a rare document whole, so the caller limits the size.
-func Text(doc io.Reader) io.Reader {
+// isExact is false if characters may have been replaced, as for an encoding without a decoder.
+// It reads a rare document whole, so the caller limits the size.
+func Text(doc io.Reader) (text io.Reader, isExact bool) {
 	s := &scanner{in: input{source: doc}}
 	if s.at(ebcdicStart) { // the code pages agree on the letters, the digits and most markup
-		text, _ := io.ReadAll(charmap.CodePage037.NewDecoder().Reader(&s.in)) // the parser reports a missing end
-		return bytes.NewReader(anyDeclaration.ReplaceAll(text, nil))
+		whole, _ := io.ReadAll(charmap.CodePage037.NewDecoder().Reader(&s.in)) // the parser reports a missing end
+		return bytes.NewReader(anyDeclaration.ReplaceAll(whole, nil)), false
 	}
 
 	s.declaration()
-	var text io.Reader = &s.in
+	text = &s.in
 	if s.guessed {
 		text = unicode.UTF8.NewDecoder().Reader(text)
 	}
 	if !s.xml11 {
-		return text
+		return text, !s.guessed
 	}
 
 	whole, _ := io.ReadAll(text) // likewise
-	return bytes.NewReader(controlReference.ReplaceAll(whole, []byte(" ")))
+	return bytes.NewReader(controlReference.ReplaceAll(whole, []byte(" "))), false
 }

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"os/signal"
 	"runtime"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -223,15 +221,16 @@ func (j job) children() (pids []int) {
 	}
 	session, _ := unix.Getsid(0)
 	machine := system.Machine{Proc: "/proc"} // without it, only the command gets the signal
-	for _, pid := range machine.PIDs() {
+	for _, process := range machine.Visible() {
+		pid := process.PID
 		if pid == command.cmd.Process.Pid {
 			continue
 		}
 		if sid, err := unix.Getsid(pid); err != nil || sid != session {
 			continue
 		}
-		environ, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/environ") // the process may have ended
-		if bytes.Contains(environ, []byte(j.marker+"\x00")) {
+		environ, _ := process.Environ() // the process may have ended
+		if slices.Contains(environ, j.marker) {
 			pids = append(pids, pid)
 		}
 	}

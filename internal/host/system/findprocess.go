@@ -1,30 +1,42 @@
 package system
 
 import (
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
+	"github.com/prometheus/procfs"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
-// PIDs returns the visible processes.
-func (m Machine) PIDs() []int {
-	entries, _ := os.ReadDir(m.Proc) // then no process is visible
-	return lists.Collect(entries, func(e os.DirEntry) (int, bool) {
-		pid, err := strconv.Atoi(e.Name())
-		return pid, err == nil
-	})
+// Process returns a process, or an error if it has ended or is not visible.
+func (m Machine) Process(pid int) (procfs.Proc, error) {
+	proc, err := procfs.NewFS(m.Proc)
+	if err != nil {
+		return procfs.Proc{}, err
+	}
+	return proc.Proc(pid)
 }
 
-// ArgsOf returns the command line of a process, or nil if that has ended.
-func (m Machine) ArgsOf(pid int) []string {
-	line, _ := os.ReadFile(filepath.Join(m.Proc, strconv.Itoa(pid), "cmdline")) // a process that has ended has none
-	if len(line) == 0 {
+// Visible returns the visible processes.
+func (m Machine) Visible() procfs.Procs {
+	proc, err := procfs.NewFS(m.Proc)
+	if err != nil {
 		return nil
 	}
-	return strings.Split(strings.TrimRight(string(line), "\x00"), "\x00")
+	all, _ := proc.AllProcs() // then no process is visible
+	return all
+}
+
+// ArgsOf returns the command line of a process. It is empty if that has ended.
+func (m Machine) ArgsOf(pid int) []string {
+	process, err := m.Process(pid)
+	if err != nil {
+		return nil
+	}
+	return argsOf(process)
+}
+
+func argsOf(process procfs.Proc) []string {
+	args, _ := process.CmdLine() // a process that has ended has none
+	return args
 }
 
 // FindProcess returns a process whose command line matches, or 0. It searches only if the earlier result no longer does.
@@ -33,6 +45,6 @@ func (m Machine) FindProcess(earlier int, matches func(args []string) bool) int 
 		return earlier
 	}
 
-	found, _ := lists.Find(m.PIDs(), func(pid int) bool { return matches(m.ArgsOf(pid)) })
-	return found
+	found, _ := lists.Find(m.Visible(), func(process procfs.Proc) bool { return matches(argsOf(process)) })
+	return found.PID
 }

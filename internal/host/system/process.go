@@ -3,8 +3,6 @@ package system
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -12,6 +10,9 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 )
+
+// effectiveID is the place of the effective id among the user ids of a process.
+const effectiveID = 1
 
 // Start is how a gateway is started. The zero value means that this is unknown.
 type Start struct {
@@ -23,8 +24,8 @@ type Start struct {
 
 // Processes returns the arguments of each visible process.
 func (m Machine) Processes() (all [][]string) {
-	for _, pid := range m.PIDs() {
-		if args := m.ArgsOf(pid); strings.Join(args, "") != "" {
+	for _, process := range m.Visible() {
+		if args := argsOf(process); strings.Join(args, "") != "" {
 			all = append(all, args)
 		}
 	}
@@ -33,16 +34,19 @@ func (m Machine) Processes() (all [][]string) {
 
 // StartOfProcess returns what the proc file system shows of how a process was started.
 func (m Machine) StartOfProcess(pid string) Start {
-	if pid == "" {
+	number, _ := strconv.Atoi(pid) // no process has the number 0
+	process, err := m.Process(number)
+	if err != nil {
 		return Start{}
 	}
-	read := func(name string) string {
-		return strings.TrimRight(ContentOf(filepath.Join(m.Proc, pid, name)), "\x00")
+
+	s := Start{Args: argsOf(process), Env: map[string]string{}}
+	s.Dir, _ = process.Cwd()            // unknown for another user's process
+	environment, _ := process.Environ() // likewise
+	if status, err := process.NewStatus(); err == nil {
+		s.Root = status.UIDs[effectiveID] == 0
 	}
-	s := Start{Args: strings.Split(read("cmdline"), "\x00"), Root: Submatch(`(?m)^Uid:\s+\d+\s+(\d+)`, read("status")) == "0"}
-	s.Dir, _ = os.Readlink(filepath.Join(m.Proc, pid, "cwd")) // unknown for another user's process
-	s.Env = map[string]string{}
-	for variable := range strings.SplitSeq(read("environ"), "\x00") {
+	for _, variable := range environment {
 		if name, value, ok := strings.Cut(variable, "="); ok {
 			s.Env[name] = value
 		}

@@ -69,7 +69,7 @@ func TestWorkersOverlapOnlyJustAfterALateStart(t *testing.T) {
 		proc := t.TempDir()
 		files := map[string]string{"uptime": "100.00 0", "pid": fmt.Sprint(master)}
 		show := func(pid, parent, started int, title string) {
-			files[fmt.Sprint(pid, "/stat")] = fmt.Sprintf("%d (nginx) S %d%s %d", pid, parent, strings.Repeat(" 0", 17), started)
+			files[fmt.Sprint(pid, "/stat")] = fmt.Sprintf("%d (nginx) S %d%s %d%[3]s%[3]s", pid, parent, strings.Repeat(" 0", 17), started)
 			files[fmt.Sprint(pid, "/cmdline")] = title
 		}
 		show(master, 1, 400, "nginx: master process nginx")

@@ -9,8 +9,11 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
+	"github.com/gatesync/gatesync/internal/host/system"
 )
 
 // procFS is the directory of the proc file system.
@@ -39,22 +42,27 @@ func (proc procFS) file(pid int, name string) string {
 
 // readProcess returns a process, and reports whether it is alive.
 func (proc procFS) readProcess(pid int) (Process, bool) {
-	const stateField, parentField, startField = 0, 1, 19 // counted after the name
-	stat := proc.file(pid, "stat")
-	from, to := strings.IndexByte(stat, '('), strings.LastIndexByte(stat, ')')
-	fields := strings.Fields(stat[to+1:])
-	if from < 0 || to < from || len(fields) <= startField {
+	process, err := system.Machine{Proc: string(proc)}.Process(pid)
+	if err != nil {
 		return Process{}, false
 	}
-	parent, _ := strconv.Atoi(fields[parentField])
-	started, _ := strconv.Atoi(fields[startField]) // in ticks; the kernel writes a number
-	state := fields[stateField]
-	return Process{id{pid, started}, proc, parent, stat[from+1 : to], state == "R" || state == "D"}, state != "Z" && state != "X"
+	return proc.stateOf(process)
+}
+
+// stateOf is readProcess for a process that was found already.
+func (proc procFS) stateOf(process procfs.Proc) (Process, bool) {
+	stat, err := process.Stat()
+	if err != nil {
+		return Process{}, false
+	}
+
+	isBusy := stat.State == "R" || stat.State == "D"
+	hasEnded := stat.State == "Z" || stat.State == "X"
+	return Process{id{stat.PID, int(stat.Starttime)}, proc, stat.PPID, stat.Comm, isBusy}, !hasEnded
 }
 
 func (proc procFS) allProcesses() []Process {
-	entries, _ := os.ReadDir(string(proc)) // without /proc, no master is found
-	return proc.readProcesses(lists.Map(entries, os.DirEntry.Name))
+	return lists.Collect(system.Machine{Proc: string(proc)}.Visible(), proc.stateOf)
 }
 
 func (proc procFS) readProcesses(pids []string) (list []Process) {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/magiconair/properties"
+
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/presets"
 	"github.com/gatesync/gatesync/internal/host/system"
@@ -86,12 +88,14 @@ func findBase(ctx context.Context, m system.Machine, dir string) (base, user str
 
 // propertiesOf returns the values of the variables that server.xml may use.
 func propertiesOf(base string) map[string]string {
-	properties := map[string]string{"catalina.base": base}
-	for line := range strings.Lines(system.ContentOf(filepath.Join(base, "conf", "catalina.properties"))) {
-		name, value, _ := strings.Cut(line, "=")
-		properties[strings.TrimSpace(name)] = strings.TrimSpace(value)
+	loader := properties.Loader{Encoding: properties.ISO_8859_1, DisableExpansion: true}
+	values := map[string]string{}
+	if file, err := loader.LoadBytes([]byte(system.ContentOf(filepath.Join(base, "conf", "catalina.properties")))); err == nil {
+		values = file.Map()
 	}
-	return properties
+
+	values["catalina.base"] = base
+	return values
 }
 
 // Find plans for the Tomcat whose CATALINA_BASE is dir, or for the usual one.

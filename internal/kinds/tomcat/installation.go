@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/xmlcheck"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -163,7 +164,7 @@ func (in installation) hasOtherSource(dir manifest.Path) bool {
 	declared, isInServerXML := lists.Find(in.host.Contexts, isOfFolder)
 	if !isInServerXML {
 		descriptor := system.ContentOf(filepath.Join(in.descriptorDir(), string(dir)+".xml"))
-		_ = lenientDecoder(strings.NewReader(descriptor)).Decode(&declared) // a missing or broken file sets nothing
+		_ = xmlcheck.NewDecoder(strings.NewReader(descriptor)).Decode(&declared) // a missing or broken file sets nothing
 	}
 
 	appBase := system.Absolute(in.base, in.host.AppBase)

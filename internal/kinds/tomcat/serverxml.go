@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/xmlcheck"
 	"github.com/gatesync/gatesync/internal/kinds/webprobe"
 )
 
@@ -69,7 +70,7 @@ func parse(serverXML []byte, properties map[string]string) (conf serverConf, err
 			}
 		} `xml:"Service"`
 	}
-	if err := lenientDecoder(bytes.NewReader(serverXML)).Decode(&server); err != nil {
+	if err := xmlcheck.NewDecoder(bytes.NewReader(serverXML)).Decode(&server); err != nil {
 		return conf, err
 	}
 	if len(server.Services) == 0 || len(server.Services[0].Engine.Hosts) == 0 {

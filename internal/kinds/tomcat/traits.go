@@ -3,12 +3,11 @@ package tomcat
 import (
 	"archive/zip"
 	"bytes"
-	"encoding/xml"
 	"io"
 	"slices"
 	"strings"
 
-	"golang.org/x/net/html/charset"
+	"github.com/gatesync/gatesync/internal/base/xmlcheck"
 )
 
 // This file reads in a WAR and in Tomcat's settings how Tomcat treats the application.
@@ -77,7 +76,7 @@ func (t *traits) readContext(file io.Reader) {
 		Redirects string `xml:"mapperContextRootRedirectEnabled,attr"`
 		Unpacks   string `xml:"unpackWAR,attr"`
 	}
-	_ = lenientDecoder(file).Decode(&context) // a missing or broken file sets nothing
+	_ = xmlcheck.NewDecoder(file).Decode(&context) // a missing or broken file sets nothing
 
 	t.getsProbe = t.getsProbe || isFalse(context.Redirects)
 	t.staysPacked = t.staysPacked || isFalse(context.Unpacks)
@@ -88,16 +87,8 @@ func (t *traits) readDescriptor(file io.Reader) {
 	var descriptor struct {
 		Patterns []string `xml:"servlet-mapping>url-pattern"`
 	}
-	_ = lenientDecoder(file).Decode(&descriptor) // a missing or broken file sets nothing
+	_ = xmlcheck.NewDecoder(file).Decode(&descriptor) // a missing or broken file sets nothing
 
 	isAllPaths := func(pattern string) bool { return strings.TrimSpace(pattern) == "/*" }
 	t.getsProbe = t.getsProbe || slices.ContainsFunc(descriptor.Patterns, isAllPaths)
-}
-
-// lenientDecoder accepts a document that includes other files as entities.
-func lenientDecoder(r io.Reader) *xml.Decoder {
-	d := xml.NewDecoder(r)
-	d.Strict = false
-	d.CharsetReader = charset.NewReaderLabel
-	return d
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/base/xmlcheck"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
 	"github.com/gatesync/gatesync/manifest"
@@ -65,7 +66,7 @@ var placeholderShapes = []string{"sequence log", "sequence log drop", "sequence 
 // isPlaceholder reports whether a sequence is one that Synapse makes up. A comment shows that a person wants it.
 func isPlaceholder(content []byte) bool {
 	var elements []string
-	decoder := xml.NewDecoder(bytes.NewReader(content))
+	decoder := xmlcheck.NewDecoder(bytes.NewReader(content))
 	for {
 		token, err := decoder.Token()
 		if err != nil {

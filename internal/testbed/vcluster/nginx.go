@@ -147,7 +147,7 @@ func (g *Gateway) showProcesses() error {
 	worker := g.worker() + 1
 	stat := func(pid, parent int) string {
 		started := 100 * pid // in ticks, so that each has started long after the one before
-		return fmt.Sprintf("%d (nginx) S %d%s %d 0 0", pid, parent, strings.Repeat(" 0", 17), started)
+		return fmt.Sprintf("%d (nginx) S %d%s %d%[3]s%[3]s", pid, parent, strings.Repeat(" 0", 17), started)
 	}
 	children, blocked := []int{worker}, 0
 	if g.keepsOldWorker {

@@ -1,13 +1,13 @@
 package carbon
 
 import (
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
+	"github.com/gatesync/gatesync/internal/host/system"
 )
 
 // PIDFile is written at each start of the product, and stays after its end.
@@ -27,10 +27,12 @@ func HomeOf(proc string, pid int) (home string, isProduct bool) {
 
 // propertyOf returns the value of a Java property on the command line of a process, and reports whether it is there.
 func propertyOf(proc string, pid int, name string) (value string, isSet bool) {
-	args, _ := os.ReadFile(filepath.Join(proc, strconv.Itoa(pid), "cmdline")) // one that has ended has none
-	_, rest, isSet := strings.Cut(string(args), "-D"+name+"=")
-	value, _, _ = strings.Cut(rest, "\x00")
-	return value, isSet
+	for _, arg := range (system.Machine{Proc: proc}).ArgsOf(pid) {
+		if value, isSet = strings.CutPrefix(arg, "-D"+name+"="); isSet {
+			return value, true
+		}
+	}
+	return "", false
 }
 
 // ProcessOf returns the living process of the product in a directory, or 0. earlier is the last result,

@@ -32,11 +32,12 @@ type Settings struct {
 // SettingsIn reads the settings of an installation of the product. A file that cannot be read says nothing.
 func (p Product) SettingsIn(home string) Settings {
 	axis2 := read(home, p.ConfDir+"/axis2/axis2.xml")
+	toml, _ := tomlValues(read(home, p.ConfDir+"/deployment.toml")) // the product does not start with a broken one
 	return Settings{
 		product:     p,
 		isClustered: enabledClustering.MatchString(xmlComment.ReplaceAllString(axis2, "")),
 		hasTOML:     exists(home, p.ConfDir+"/deployment.toml"),
-		toml:        tomlValues(read(home, p.ConfDir+"/deployment.toml")),
+		toml:        toml,
 		carbon:      xmlValues(read(home, p.ConfDir+"/carbon.xml")),
 		axis2:       xmlValues(axis2),
 	}
@@ -131,7 +132,11 @@ func (p Product) MayExposeVersions(home string) bool {
 		return isUnread || exposedVersions.MatchString(properties)
 	}
 
-	stated, isStated := tomlValues(toml)["synapse_properties.expose.versioned.services"]
+	settings, err := tomlValues(toml)
+	if err != nil {
+		return true
+	}
+	stated, isStated := settings["synapse_properties.expose.versioned.services"]
 	if isStated { // a placeholder may stand for true
 		return !strings.EqualFold(stated, "false")
 	}

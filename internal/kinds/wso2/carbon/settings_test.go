@@ -64,7 +64,8 @@ func TestTimers(t *testing.T) {
 		"off in deployment.toml": {map[string]string{
 			VersionFile: micro, "conf/deployment.toml": "\uFEFF[ server ] # main\r\nhostname = \"a#b\"\r\nhot_deployment=\"false\" # image\r\n",
 		}, cold},
-		"off by a dotted key": {map[string]string{VersionFile: micro, "conf/deployment.toml": "server.hot_deployment = false"}, cold},
+		"off in an inline table": {map[string]string{VersionFile: micro, "conf/deployment.toml": "server = { hot_deployment = false }"}, cold},
+		"off by a dotted key":    {map[string]string{VersionFile: micro, "conf/deployment.toml": "server.hot_deployment = false"}, cold},
 		"off only in a comment, a text, another table and a file that is rendered again": {map[string]string{
 			VersionFile: micro, "conf/axis2/axis2.xml": coldXML,
 			"conf/deployment.toml": "[server]\n# hot_deployment = false\nnote = '''\nhot_deployment = false\n'''\n" +

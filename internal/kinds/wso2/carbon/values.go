@@ -2,9 +2,12 @@ package carbon
 
 import (
 	"encoding/xml"
-	"io"
-	"regexp"
+	"fmt"
 	"strings"
+
+	"github.com/pelletier/go-toml/v2"
+
+	"github.com/gatesync/gatesync/internal/base/xmlcheck"
 )
 
 // values are the simple settings of a file, by their full names.
@@ -14,9 +17,7 @@ type values map[string]string
 // An element with the attribute name is written like parameter[port]. The first of equal paths counts.
 // Of a damaged file it returns what comes before the damage.
 func xmlValues(text string) values {
-	decoder := xml.NewDecoder(strings.NewReader(strings.ToValidUTF8(text, "?"))) // the names and values of interest are ASCII
-	decoder.Strict = false
-	decoder.CharsetReader = func(_ string, input io.Reader) (io.Reader, error) { return input, nil }
+	decoder := xmlcheck.NewDecoder(strings.NewReader(text))
 
 	found := values{}
 	var open []string
@@ -53,33 +54,33 @@ func stepOf(e xml.StartElement) string {
 	return e.Name.Local
 }
 
-var (
-	// tomlAside matches a string or a comment. One pattern has both, because each can contain the other's marks.
-	tomlAside = regexp.MustCompile(`(?s:""".*?"""|'''.*?''')|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|#.*`)
-	tomlTable = regexp.MustCompile(`^\[\[?([^\[\],=]+)\]\]?$`)
-	keyMarks  = strings.NewReplacer(`"`, "", "'", "", " ", "", "\t", "")
-)
-
-// tomlValues returns each value that has a line of its own, by its dotted name without quotation marks.
-// A table has an empty value.
-func tomlValues(text string) values {
-	text = tomlAside.ReplaceAllStringFunc(text, func(aside string) string {
-		if strings.HasPrefix(aside, "#") || strings.Contains(aside, "\n") {
-			return ""
-		}
-		return aside
-	})
+// tomlValues returns each value by its dotted name. A table has an empty value.
+func tomlValues(text string) (values, error) {
+	var document map[string]any
+	if err := toml.Unmarshal([]byte(text), &document); err != nil {
+		return nil, err
+	}
 
 	found := values{}
-	prefix := ""
-	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		if table := keyMarks.Replace(firstGroup(tomlTable, line)); table != "" {
-			found[table] = ""
-			prefix = table + "."
-		} else if key, value, ok := strings.Cut(line, "="); ok {
-			found[prefix+keyMarks.Replace(key)] = strings.Trim(value, " \t\"'")
-		}
+	for name, value := range document {
+		found.add(name, value)
 	}
-	return found
+	return found, nil
+}
+
+// add adds what the decoder of TOML has returned for a name. Of an array, the last element counts.
+func (v values) add(name string, decoded any) {
+	switch decoded := decoded.(type) {
+	case map[string]any:
+		v[name] = ""
+		for key, value := range decoded {
+			v.add(name+"."+key, value)
+		}
+	case []any:
+		for _, element := range decoded {
+			v.add(name, element)
+		}
+	default:
+		v[name] = fmt.Sprint(decoded)
+	}
 }

@@ -22,9 +22,7 @@ const MaxDocument = 4 << 20
 
 // NewDecoder returns a lenient reader of a document in any encoding that the check accepts.
 func NewDecoder(document io.Reader) *xml.Decoder {
-	d := xml.NewDecoder(xmlcheck.Text(io.LimitReader(document, MaxDocument)))
-	d.Strict = false // the check judges the details
-	return d
+	return xmlcheck.NewDecoder(io.LimitReader(document, MaxDocument))
 }
 
 // Root returns the first element of a document, or the zero value.
