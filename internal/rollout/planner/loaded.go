@@ -127,7 +127,9 @@ func (p *Planner) noteLoad(now time.Time, t *Tree) {
 		t.rolloutCache = rolloutCache{}
 	}
 
-	switch current := r.Loaded.Generation == r.Placed.Generation; {
+	awaitsReload := r.Loaded.Generation != r.Placed.Generation
+	isFullyKnown := k.load == load{exact, committed}
+	switch {
 	case k.hooks.Apply == "": // the gateway finds the files by itself
 		k.load = load{exact, committed}
 		if p.goesAlone(t) && p.differs(t, r.Placed.Revision) {
@@ -136,7 +138,8 @@ func (p *Planner) noteLoad(now time.Time, t *Tree) {
 	case p.running == Apply:
 		p.noteLoading(t)
 		return
-	case !current, k.load == load{exact, committed}, p.differs(t, r.Placed.Revision):
+	case awaitsReload, isFullyKnown: // the next reload sets the load anew, and nothing improves on full knowledge
+	case p.differs(t, r.Placed.Revision): // a disk with other files shows nothing about what the gateway has read
 	case k.load.exactness == unknown && p.OnTrial(t):
 		k.newGeneration(now)
 	case !r.Dirty && !p.hasEdits(t):

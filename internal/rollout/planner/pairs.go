@@ -57,9 +57,10 @@ func SplitPair(before, now map[string]Half) (changed, partner string) {
 	if maps.Equal(before, now) {
 		return "", ""
 	}
-	r := renewal{before, now, map[Half]string{}, map[halfAnd]bool{}, map[halfAnd]bool{}}
+	r := renewal{before, now, map[Half]string{}, map[replacement]bool{}, map[location]bool{}}
 	for p, h := range now {
-		r.became[halfAnd{before[p], h.Public}], r.inDir[halfAnd{h, path.Dir(p)}] = true, true
+		r.replaced[replacement{old: before[p], newKey: h.Public}] = true
+		r.present[location{half: h, dir: path.Dir(p)}] = true
 		if before[p] == h {
 			r.unchanged[h] = max(r.unchanged[h], p)
 		}
@@ -75,14 +76,21 @@ func SplitPair(before, now map[string]Half) (changed, partner string) {
 // renewal indexes two states of a tree's keys and certificates.
 type renewal struct {
 	before, now map[string]Half
-	unchanged   map[Half]string  // the last file that still has a half
-	became      map[halfAnd]bool // a file's former half, and its present public key
-	inDir       map[halfAnd]bool // a file's present half, and its directory
+	unchanged   map[Half]string // the last file that still has a half
+	replaced    map[replacement]bool
+	present     map[location]bool
 }
 
-type halfAnd struct {
-	Half
-	with string
+// replacement is the half that a file had, and the public key that it has now.
+type replacement struct {
+	old    Half
+	newKey string
+}
+
+// location is the half that a file has now, and the file's directory.
+type location struct {
+	half Half
+	dir  string
 }
 
 // leftBehind returns the former partner for which a changed file waits, or "".
@@ -95,8 +103,8 @@ func (r renewal) leftBehind(p string) string {
 		return chain // certbot writes it last, and gateways read it
 	}
 	// A file that catches up with its directory does not wait for an old copy in an archive.
-	caughtUp := path.Dir(r.unchanged[former]) != dir && r.inDir[halfAnd{is.other(), dir}]
-	if caughtUp || r.became[halfAnd{former, is.Public}] {
+	caughtUp := path.Dir(r.unchanged[former]) != dir && r.present[location{half: is.other(), dir: dir}]
+	if caughtUp || r.replaced[replacement{old: former, newKey: is.Public}] {
 		return ""
 	}
 	return r.unchanged[former]
