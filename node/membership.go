@@ -41,7 +41,7 @@ func (n *membership) open() {
 		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, Started: n.started,
 		State: func(ctx context.Context) *pb.NodeState { return n.own.Hello(ctx) }, Logger: n.logger, Zone: n.cfg.Zone,
 		Topology: n.topology, LogUnread: n.members.Uncertain, Reached: n.instances.Reached, Back: n.trees.PeerBack,
-		DemotedToObserver: n.ownRole.DemotedElsewhere, Links: n.server.Links(),
+		DemotedToObserver: n.ownRole.DemotedElsewhere, Links: n.server.Links(), TooOld: n.server.RefuseTooOld,
 	})
 	n.silences = peers.NewSilences(n.peers, n.members.Others, n.seen)
 	n.leaving = api.NewLeaving(n.cfg.Seeds)

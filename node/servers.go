@@ -134,6 +134,7 @@ func (n *servers) openDoors() (err error) {
 	n.onClose(func() error { return errors.Join(n.local.Close(), os.Remove(local.Socket(n.cfg.DataDir))) })
 	n.localSrv = n.router.SocketServer(service)
 	n.notifier.ServeCommands(n.localSrv)
+	pb.RegisterProgramServer(n.localSrv, local.ProgramServer{Number: n.opts.Version})
 	pb.RegisterPageServer(n.localSrv, links)
 	pb.RegisterRecoveryServer(n.localSrv, lineage.Recovery{Guard: &n.lineage, Opened: n.started})
 	return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/internal/members/logformat"
+	"github.com/gatesync/gatesync/internal/members/minversion"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/content"
@@ -213,9 +214,9 @@ func (n *storage) listen(instance transport.Instance) (err error) {
 	cfg := transport.Config{
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.mayConnect, Lookup: n.members.Lookup, Log: n.logger,
-		Formats:  transport.Formats{Knows: logformat.Max, Active: n.format.Active, Outdated: n.format.Outdated},
+		Formats:  transport.Formats{Knows: logformat.Max, Oldest: minversion.Format, Active: n.format.Active, Outdated: n.format.Outdated},
 		Instance: instance, Instances: n.instances, Refused: n.lineage.Refused, Proof: n.life.Proof, Outsider: n.lineage.Outsider,
-		MemoryBudget: n.memory.budget.budget, Compare: n.lineage.Compare, History: &n.lineage, Arbiter: &n.lineage, Host: n.opts.Host,
+		MemoryBudget: n.memory.budget.budget, Compare: n.lineage.Compare, Arbiter: &n.lineage, Host: n.opts.Host,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
 	}
 	if !n.cfg.TLS.Own() { // an own PKI may change a node's key, and no disk has the key of its CA
@@ -259,7 +260,7 @@ func (n *storage) openLog() (err error) {
 	cfg := raftstore.Config{
 		Dir: n.dir.Raft(), ID: n.file.Node, Stream: n.server.Raft(), Links: n.server.Links(), Log: n.logger,
 		Forward: n.forward, Tuning: n.opts.Tuning, Reserve: logReserve(n.cfg), Loops: &n.loops, MayLead: n.lineage.MayLead,
-		MayLackLockHolder: n.lineage.MayLackLockHolder, ShortLived: n.opts.Visit,
+		MayLackLockHolder: n.lineage.MayLackLockHolder, ShortLived: n.opts.Visit, MinFormat: minversion.Format,
 		// Each start has its own range, because a restored log has forgotten which sequences were used.
 		FirstSequence: n.file.CurrentIncarnation().Number()<<40 + n.file.Starts<<32, KnownRevision: n.treesRevision,
 		KeepContent: func(files [][]byte) error { return n.blobs.PutDurable(files) }, // no changeset arrives before Run

@@ -45,6 +45,9 @@ type Config struct {
 	// The leader then grants no lock. It may be nil and must not block.
 	MayLackLockHolder func() bool
 
+	// MinFormat is the format that the log needs before this node commits more than the steps of an upgrade. It may be 0.
+	MinFormat uint32
+
 	// ShortLived is true for a node that ends after one command. It verifies only the snapshot from which it starts,
 	// and reads the old commits in it only when they are needed.
 	ShortLived bool

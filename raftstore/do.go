@@ -42,7 +42,6 @@ func stamp(cmd *pb.Command) {
 // do is Do, with the index of the log entry.
 func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error) {
 	retry := backoff.Backoff{First: 10 * time.Millisecond, Max: 200 * time.Millisecond}
-	cmd.Format = s.machine.Format()
 	nowhere := true // true while no attempt can have left the command in a log
 	end := func(err error) error {
 		if nowhere {
@@ -51,6 +50,9 @@ func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, e
 		return cluster.OutcomeUnknown(err)
 	}
 	for {
+		if nowhere {
+			cmd.Format = s.machine.Format()
+		}
 		changed := s.leaders.Next()
 		out, index, err := s.attempt(ctx, cmd)
 		if err == nil {
@@ -91,6 +93,9 @@ func (s *Store) givenUp(ended, last error) error {
 func (s *Store) attempt(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error) {
 	if s.raft.State() == raft.Leader {
 		return s.ApplyLocal(ctx, cmd)
+	}
+	if err := s.checkFormat(cmd); err != nil {
+		return nil, 0, err
 	}
 	leader, known := s.Leader()
 	if !known || leader == s.cfg.ID || s.cfg.Forward == nil {
@@ -136,6 +141,9 @@ func (s *Store) ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, u
 	}
 	if s.raft.State() != raft.Leader || s.Silent() || !s.cfg.MayLead() {
 		return nil, 0, s.notLeader()
+	}
+	if err := s.checkFormat(cmd); err != nil {
+		return nil, 0, err
 	}
 	if lock := s.withheldLock(cmd.GetPutLock()); lock != nil {
 		return &pb.Outcome{Lock: lock}, 0, nil

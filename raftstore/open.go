@@ -103,7 +103,7 @@ const (
 // Bootstrap writes the log of a new cluster, whose only voter is first. The
 // directory must be missing or empty, and otherwise the error is ErrExists.
 // Bootstrap writes the first entries itself, so that a cluster that exists always
-// has its identity. It uses only the fields Dir, ID and Tuning of cfg.
+// has its identity. The log begins at first.Format. Bootstrap uses only the fields Dir, ID and Tuning of cfg.
 func Bootstrap(cfg Config, init *pb.InitCluster, first cluster.Member) error {
 	return BootstrapWith(cfg, init, first, nil)
 }
@@ -152,6 +152,11 @@ func writeFirst(cfg Config, init *pb.InitCluster, first cluster.Member, more []*
 	commands := []*pb.Command{
 		{Format: machine.Format, TimeNs: now, Do: &pb.Command_InitCluster{InitCluster: init}},
 		{Format: machine.Format, TimeNs: now, Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: machine.FromMember(first)}}},
+	}
+	if first.Format > machine.Format {
+		raise := &pb.Command{Format: machine.Format, Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: first.Format}}}
+		mark := &pb.Command{Format: first.Format, Do: &pb.Command_Noop{Noop: &pb.Noop{}}} // Peek finds it in an older program
+		commands = append(commands, raise, mark)
 	}
 	var entries []*raft.Log
 	for i, cmd := range append(commands, more...) {

@@ -21,11 +21,9 @@ import (
 // has named.
 type incomingConn struct {
 	*peerConn
-	raw    net.Conn
-	is     Instance
-	proof  string
-	note   string // the caller's, see History
-	answer string // this node's note
+	raw   net.Conn
+	is    Instance
+	proof string
 
 	overrules bool // the caller names this node's incarnation, see Arbiter
 
@@ -113,8 +111,12 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 	// as it likes.
 	m := s.cfg.Identity.now.Load()
 	v, err = s.judge(in.peerConn, in.raw.RemoteAddr().String(), m, in.presented)
+	isDaemon := in.is.Nonce != ""
+	if v == verdictOK && isDaemon && s.cfg.Compare != nil && in.summary == nil { // each release since 1.0.0 compares logs
+		return verdictTooOld, "", tooOldMember(in.raw.RemoteAddr().String())
+	}
 	if v == verdictOK || v == verdictNotMember && in.peer != "" { // this node's log may have lost the caller's admission
-		if err := s.hearLog(in, v == verdictOK); err != nil {
+		if err := s.hearLog(in); err != nil {
 			return verdictHistory, "", err
 		}
 	}
@@ -129,7 +131,7 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 // continues.
 func (s *Server) greet(in *incomingConn, v verdict, other string, why error) bool {
 	g := greeting{Verdict: v, Clock: s.cfg.Now().UnixNano(), Cluster: s.cfg.ClusterID, Node: s.cfg.Self, Instance: s.cfg.Instance, Other: other, Proof: s.cfg.Proof()}
-	g.Note, g.Overrules = in.answer, overrules(s.cfg.Arbiter)
+	g.Overrules = overrules(s.cfg.Arbiter)
 	if f := s.cfg.Formats; f.Knows > 0 {
 		g.Knows, g.Active = f.Knows, f.Active()
 	}
@@ -216,7 +218,7 @@ func (s *Server) serverConfig(in *incomingConn) *tls.Config {
 			return nil, errors.New("the caller does not say which protocol it wants")
 		}
 		in.is = parseInstance(hello.SupportedProtos)
-		in.proof, in.note = parseText(hello.SupportedProtos, proofPrefix, maxProof), parseText(hello.SupportedProtos, notePrefix, maxNote)
+		in.proof = parseText(hello.SupportedProtos, proofPrefix, maxProof)
 		in.overrules = slices.Contains(hello.SupportedProtos, overruleName(s.cfg.Instance.incarnation()))
 		if slices.Contains(hello.SupportedProtos, protoJoin) {
 			return conf(m.full, tls.NoClientCert, protoJoin), nil

@@ -57,9 +57,12 @@ func (x *exchange) call(c io.ReadWriter, begin func() (Comparison, error)) (g gr
 }
 
 // hearLog prepares the answer to what a caller has said about its log.
-func (s *Server) hearLog(in *incomingConn, member bool) error {
+func (s *Server) hearLog(in *incomingConn) error {
 	if in.summary == nil {
-		return s.sameHistory(in, member)
+		if in.overrules {
+			overruled(s.cfg.Arbiter, in.peer, in.is)
+		}
+		return nil
 	}
 	c, err := s.cfg.Compare(in.peer, "")
 	if err != nil {

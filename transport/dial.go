@@ -45,7 +45,7 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 	var peer cluster.NodeID
 	var chain []*x509.Certificate
 	conf := clientConfig(proto)
-	conf.NextProtos = append(introduction(proto, d.Instance, d.proof), d.noteFor(want)...)
+	conf.NextProtos = introduction(proto, d.Instance, d.proof)
 	if in := overrules(d.Arbiter); in != 0 {
 		conf.NextProtos = append(conf.NextProtos, overruleName(in))
 	}
@@ -90,10 +90,6 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 		}
 		_ = c.Close()
 		return nil, g, err
-	}
-	if want == "" && g.Note != "" && d.noteFor(peer) != nil { // the note depends on the member, which is known only now
-		_ = c.Close()
-		return d.dial(ctx, addr, proto, peer)
 	}
 	if peer == "" {
 		peer = g.Node // own PKI without a lookup: the name is believed
@@ -149,9 +145,6 @@ func (d dialer) judge(addr string, m *keyMaterial, chain []*x509.Certificate, g 
 // sameLife checks that both ends belong to one incarnation of the cluster, and
 // that each is the only run of its node. cas may have signed another incarnation.
 func (d dialer) sameLife(addr string, peer cluster.NodeID, g greeting, cas []*x509.Certificate) error {
-	if err := d.sameHistory(peer, g); err != nil {
-		return err
-	}
 	var err error
 	ours, theirs := d.Instance.incarnation(), g.Instance.incarnation()
 	switch {
@@ -178,7 +171,11 @@ func (d dialer) sameLife(addr string, peer cluster.NodeID, g greeting, cas []*x5
 	if d.Instances == nil {
 		return nil
 	}
-	if v, other := d.Instances.met(peer, g.Instance, addr); v != verdictOK {
+	v, other := d.Instances.met(peer, g.Instance, addr)
+	if why := d.Instances.refusal(peer); v == verdictTooOld && why != nil {
+		return why
+	}
+	if v != verdictOK {
 		return fmt.Errorf("%s at %s is not the %s that was last at %s (%s): "+
 			"one of the two data directories is a copy, or was restored from an older state", peer, addr, peer, other, v)
 	}

@@ -1,12 +1,17 @@
 package transport
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/gatesync/gatesync/internal/members/minversion"
+)
 
 // Formats has the formats of the log that this node understands. Package
 // raftstore knows their meaning. This package only refuses connections between
 // nodes that do not understand each other.
 type Formats struct {
 	Knows    uint32        // the newest one that this node understands; 0: the caller does not use the log
+	Oldest   uint32        // a node that does not understand this one is refused, whichever is active
 	Active   func() uint32 // the active format of the cluster, as known here
 	Outdated func(error)   // called when another member reports an active format that is newer than Knows
 }
@@ -31,6 +36,9 @@ func (f Formats) judge(addr string, g greeting) error {
 	if f.Knows == 0 || g.Knows == 0 {
 		return nil
 	}
+	if g.Knows < f.Oldest {
+		return tooOldMember(addr)
+	}
 	if g.Active > f.Knows {
 		err := &FormatError{Addr: addr, Knows: f.Knows, Active: g.Active}
 		f.Outdated(err)
@@ -40,4 +48,8 @@ func (f Formats) judge(addr string, g greeting) error {
 		return &FormatError{Addr: addr, Theirs: true, Knows: g.Knows, Active: active}
 	}
 	return nil
+}
+
+func tooOldMember(addr string) error {
+	return &minversion.Error{Who: "the node at " + addr, Advice: minversion.ClusterAdvice}
 }

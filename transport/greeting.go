@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/members/minversion"
 )
 
 // verdict is a server's decision about a caller.
@@ -26,6 +27,9 @@ const (
 	verdictWentBack     verdict = "went-back"     // the caller's log is shorter than it once reported
 	verdictHistory      verdict = "history"       // the log of one end went back
 	verdictWait         verdict = "wait"          // the server still checks whether another run is alive
+
+	// verdictTooOld is a sentence, because an older program prints up to 40 bytes of a verdict that it does not know.
+	verdictTooOld verdict = "upgrade this node to " + minversion.Number + " or later"
 )
 
 // greeting is the server's first message after the handshake. It is a length of two bytes and JSON.
@@ -47,8 +51,6 @@ type greeting struct {
 	Proof string `json:"proof,omitempty"`
 	// Compares is set if the server's summary and answer follow, see Comparison.
 	Compares bool `json:"compares,omitempty"`
-	// Note is about the server's log, see History.
-	Note string `json:"note,omitempty"`
 	// Overrules is an incarnation whose nodes should return, see Arbiter.
 	Overrules cluster.Incarnation `json:"overrules,omitempty"`
 }

@@ -45,6 +45,7 @@ type memberRuns struct {
 	open      map[net.Conn]struct{} // connections that were accepted from it
 	contester string                // nonce of the run that claims its identity
 	contested time.Time
+	tooOld    error // why the latest run is refused; nil if it is not
 }
 
 // NewInstances begins with remembered runs. changed may be nil.
@@ -84,6 +85,28 @@ func (i *Instances) Reached(id cluster.NodeID, term, index uint64) {
 	if r := i.known[id]; r != nil {
 		r.ReachedTerm, r.ReachedIndex = max(r.ReachedTerm, term), max(r.ReachedIndex, index)
 	}
+}
+
+// refuseRun refuses the latest run of a member from now on. The next run is judged anew, because it may be upgraded.
+func (i *Instances) refuseRun(id cluster.NodeID, why error) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if r := i.known[id]; r != nil {
+		r.tooOld = why
+	}
+}
+
+// refusal returns why the latest run of a member is refused, or nil.
+func (i *Instances) refusal(id cluster.NodeID) error {
+	if i == nil {
+		return nil
+	}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if r := i.known[id]; r != nil {
+		return r.tooOld
+	}
+	return nil
 }
 
 // admit judges a caller. With verdictOK, the caller must call release when its
@@ -139,6 +162,8 @@ func (i *Instances) judge(id cluster.NodeID, is Instance, addr string) (v verdic
 	case r == nil, r.Nonce == "", is.incarnation() > r.incarnation():
 		i.known[id] = &memberRuns{Known: Known{Instance: is, Addr: addr}, open: map[net.Conn]struct{}{}}
 		return verdictOK, "", true, nil
+	case is.Nonce == r.Nonce && r.tooOld != nil:
+		return verdictTooOld, "", false, nil
 	case is.Nonce == r.Nonce:
 		return verdictOK, "", false, nil
 	case is.Start <= r.Start || is.incarnation() < r.incarnation():
@@ -153,7 +178,7 @@ func (i *Instances) judge(id cluster.NodeID, is Instance, addr string) (v verdic
 	if v != verdictOK {
 		return v, r.Addr, false, cut
 	}
-	r.Instance, r.Addr = is, addr
+	r.Instance, r.Addr, r.tooOld = is, addr, nil
 	r.contester, r.open = "", map[net.Conn]struct{}{}
 	return verdictOK, "", true, nil
 }

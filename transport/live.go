@@ -16,7 +16,21 @@ func (s *Server) stands(c *peerConn) error {
 	if !s.cfg.Member(c.peer) {
 		return fmt.Errorf("%s at %s: %w", c.peer, addr, cluster.ErrNotMember)
 	}
+	if err := s.cfg.Instances.refusal(c.peer); err != nil {
+		return err
+	}
 	return s.currentVerifier().checkKey(addr, c.peer, c.presented[0])
+}
+
+// RefuseTooOld closes the connections of a member whose program is too old, including those of Raft. It refuses new ones
+// until the member has restarted. The handshake cannot do that by itself, because it does not name the program's version.
+func (s *Server) RefuseTooOld(id cluster.NodeID, why error) {
+	if s.cfg.Instances == nil {
+		return
+	}
+	s.refusals.Note(string(id), "connection", why)
+	s.cfg.Instances.refuseRun(id, why)
+	s.Prune()
 }
 
 // Prune closes the open connections that would now be refused: the peer is no

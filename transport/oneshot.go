@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/members/minversion"
 )
 
 // DialAs connects to an address as a member, for commands that run once. Any
@@ -55,6 +56,9 @@ func shakeAsJoiner(ctx context.Context, timeout time.Duration, addr string, veri
 	if err := verdictError(addr, g); err != nil {
 		_ = c.Close()
 		return nil, g, err
+	}
+	if g.Knows > 0 && g.Knows < minversion.Format {
+		return nil, g, errors.Join(tooOldMember(addr), c.Close())
 	}
 	return &peerConn{Conn: c}, g, nil
 }

@@ -70,8 +70,7 @@ type Config struct {
 	Outsider func(id cluster.NodeID, addr string, in cluster.Incarnation)
 	// Compare begins the comparison of logs with a node, in each handshake. dialed is "" for a caller. It may be nil.
 	Compare func(peer cluster.NodeID, dialed string) (Comparison, error)
-	// History and Arbiter are for nodes without Compare. Refused hears only of such nodes' incarnations.
-	History History      // may be nil
+	// Arbiter is for handshakes that end without a comparison. Refused hears only of the incarnations in these.
 	Arbiter Arbiter      // may be nil
 	Log     *slog.Logger // nil: silent
 	// Now is the clock that certificates are judged by; nil: the system's.

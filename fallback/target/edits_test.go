@@ -1,7 +1,6 @@
 package target_test
 
 import (
-	"bytes"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -104,49 +103,5 @@ func TestPushOfEditsWithEqualSums(t *testing.T) {
 	write(t, b.src, map[string]string{"api/file020.xml": edited})
 	if s := b.mustPush(); s.Files != 40 || s.Changed != 40 {
 		t.Errorf("%+v", s)
-	}
-}
-
-// legacyStream is a stream on which both greetings say that their end knows no short forms.
-type legacyStream struct {
-	io.ReadWriteCloser
-	greeted bool
-	sent    *bytes.Buffer
-}
-
-func (o *legacyStream) Write(b []byte) (int, error) {
-	if o.sent.Len() == 0 {
-		b = bytes.Replace(b, []byte("\x80\x01\x01"), []byte("\x80\x01\x00"), 1) // PushHello.brief
-	}
-	o.sent.Write(b)
-	return o.ReadWriteCloser.Write(b)
-}
-
-func (o *legacyStream) Read(b []byte) (int, error) {
-	n, err := o.ReadWriteCloser.Read(b)
-	// These bytes are PushWelcome.compact, hears_changed and takes_requests.
-	if i := bytes.Index(b[:n], []byte("\x28\x01\x30\x01\x38\x01")); !o.greeted && i >= 0 {
-		b[i+1], b[i+3], b[i+5], o.greeted = 0, 0, 0, true
-	}
-	return n, err
-}
-
-// An older target gets plain names, a delta for each file, and no word of a change before the root
-// digest. An older pusher gets long sums.
-func TestPushOfManyEditsWithOlderVersions(t *testing.T) {
-	const files, zstdFrame = 100, "\x28\xb5\x2f\xfd"
-	b := newCachingFixture(t)
-	write(t, b.src, version(files, 0))
-	b.mustPush()
-	write(t, b.src, version(files, 1))
-	var sent bytes.Buffer
-	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return &legacyStream{ReadWriteCloser: c, sent: &sent} }
-	s := b.mustPush()
-	names, frames := strings.Count(sent.String(), "api/file"), strings.Count(sent.String(), zstdFrame)
-	if names != files || frames != files || s.Received <= files*50 {
-		t.Errorf("%d names and %d frames were sent, and %d bytes received", names, frames, s.Received)
-	}
-	if strings.Contains(sent.String(), changedNotice) {
-		t.Error("an older target was told of the change")
 	}
 }

@@ -28,11 +28,10 @@ type Folder struct {
 	digests  *digestCache
 	saving   sync.WaitGroup // of the digests
 	versions blockCache
-	omits    func(p manifest.Path, mode uint32) bool // see Omit; nil: nothing
-	early    *earlyScan                              // nil: none was begun, or Tree has used it
-	look     *folderListing                          // the last one, until Tree uses it
-	foot     footprint                               // of the last Tree
-	settled  bool                                    // Tree has read everything, and no later write can leave the same footprint
+	early    *earlyScan     // nil: none was begun, or Tree has used it
+	look     *folderListing // the last one, until Tree uses it
+	foot     footprint      // of the last Tree
+	settled  bool           // Tree has read everything, and no later write can leave the same footprint
 
 	mu      sync.Mutex
 	stamps  map[manifest.Path]stamp // of large files, when they were digested
@@ -60,10 +59,6 @@ func OpenFolder(dir, digests string) (*Folder, error) {
 	}
 	return f, nil
 }
-
-// Omit makes the folder leave out the paths for which omits reports true, without reading them. mode is
-// that of stat. Call it before the push. Several goroutines call omits at once.
-func (f *Folder) Omit(omits func(p manifest.Path, mode uint32) bool) { f.omits = omits }
 
 // Close closes the directory.
 func (f *Folder) Close() error {
@@ -267,9 +262,6 @@ func (f *Folder) list(dir manifest.Path) ([]dirEntry, error) {
 	for i, base := range names {
 		err := vfs.RetryEINTR(func() error { return unix.Fstatat(fd, base, &st, unix.AT_SYMLINK_NOFOLLOW) })
 		out[i] = dirEntry{base, st.Mode, stampFrom(&st), err}
-	}
-	if f.omits != nil {
-		out = slices.DeleteFunc(out, func(e dirEntry) bool { return e.err == nil && f.omits(dir.Join(e.name), e.mode) })
 	}
 	return out, err
 }

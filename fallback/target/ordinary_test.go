@@ -1,11 +1,9 @@
 package target_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -195,15 +193,6 @@ func TestKeepModes(t *testing.T) {
 	if s := b.mustPush(); len(s.Changes) != 2 || !s.Changes[0].NewMode || !s.Changes[1].NewMode {
 		t.Fatalf("%+v", s.Changes)
 	}
-}
-
-func TestOlderTargetRefusesRequests(t *testing.T) {
-	b := newFixture(t)
-	b.opts.KeepModes = true
-	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser {
-		return &legacyStream{ReadWriteCloser: c, sent: &bytes.Buffer{}}
-	}
-	b.requireRefusal(target.CodeVersion)
 }
 
 func TestPushWaitsForTheLock(t *testing.T) {

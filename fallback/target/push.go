@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -51,15 +52,6 @@ func Push(ctx context.Context, conn io.ReadWriteCloser, src Source, o Options) (
 	pairs, err := match(o, welcome.GetTrees())
 	if err != nil {
 		return nil, err
-	}
-	for _, p := range pairs {
-		if o.stopIfExposed && exposes(o.sourceRulesOf(p.from), welcome, p.to) {
-			bye(l)
-			return nil, errExposed
-		}
-		if err := checkRules(o.Rules, welcome, p.to); err != nil {
-			return nil, err
-		}
 	}
 	if o.Begin != nil {
 		if err := o.Begin(ctx); err != nil {
@@ -130,7 +122,7 @@ func hello(l *link, o Options, from *pb.PushSender) (*pb.PushWelcome, error) {
 		Delete: string(o.Delete), DryRun: o.DryRun, Fresh: o.Fresh, History: o.History, Archives: true, Brief: true,
 		Unmarked: o.Unmarked, MakeParents: o.MakeParents, WaitMillis: uint64(max(0, o.WaitFor.Milliseconds())),
 		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges, RootUmask: o.RootUmask,
-		Rules: offeredRules(o, o.RulesOf), SourceRules: offeredRules(o, o.sourceRulesOf), Sender: from,
+		Rules: offeredRules(o, o.RulesOf), SourceRules: offeredRules(o, o.sourceRulesOf), Sender: from, Format: logformat.Max,
 	})
 	var w pb.PushWelcome
 	if rerr := l.expect(frameWelcome, &w); rerr != nil { // a refusal explains more than a broken pipe
@@ -143,7 +135,7 @@ func hello(l *link, o Options, from *pb.PushSender) (*pb.PushWelcome, error) {
 		return nil, refused(CodeVersion, "the target is gatesync %s and speaks version %d of the push, this is gatesync %s and speaks version %d: install the same gatesync on both",
 			printable(w.GetVersion()), w.GetProtocol(), o.Version, protocol)
 	}
-	return &w, checkRequests(o, &w)
+	return &w, checkVersion("the target", w.GetVersion(), w.GetFormat())
 }
 
 // treePair is a tree of the source and its tree at the target.
@@ -198,7 +190,7 @@ type treePush struct {
 	tree string
 	to   *pb.PushTarget
 
-	welcome *pb.PushWelcome // says what the target understands
+	welcome *pb.PushWelcome
 	codec   *delta.Codec
 
 	root    knownRoot          // of want
@@ -234,13 +226,10 @@ func (x *treePush) run() (Summary, error) {
 // announce lets the target look at its tree while the source is read. If the source has changed, the
 // target reads its records meanwhile, too.
 func (x *treePush) announce() error {
-	if !x.welcome.GetLooksEarly() {
-		return nil
-	}
 	if err := x.l.send(frameTree, &pb.PushTree{Name: x.to.GetName()}); err != nil {
 		return err
 	}
-	if src := folderOf(x.src); src != nil && x.welcome.GetHearsChanged() && src.changedEarly() {
+	if src := folderOf(x.src); src != nil && src.changedEarly() {
 		return x.l.send(frameTree, &pb.PushTree{Name: x.to.GetName(), Changed: true})
 	}
 	return nil

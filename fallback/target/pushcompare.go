@@ -3,7 +3,6 @@ package target
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	protobuf "google.golang.org/protobuf/proto"
 
@@ -121,7 +120,7 @@ func (x *treePush) sendWants() error {
 			return err
 		}
 	}
-	for _, l := range slices.Concat(x.skipped, x.o.spare[x.tree]) {
+	for _, l := range x.skipped {
 		if l.Path.Unfit() != "" {
 			continue // no target can have it
 		}
@@ -152,7 +151,7 @@ func (x *treePush) writeWants(m *pb.PushWants) error {
 	if err != nil {
 		return err
 	}
-	if !x.welcome.GetCompact() || len(plain) < minPackedWants || len(plain) > delta.SmallLimit {
+	if len(plain) < minPackedWants || len(plain) > delta.SmallLimit {
 		return x.l.write(frameWants, plain)
 	}
 	packed, err := x.codec.Pack(plain)

@@ -168,7 +168,7 @@ func (s *contentSender) sendOne(n contentRequest) error {
 		return s.void(n, "was written while it was pushed; push again")
 	}
 	s.count(n.want)
-	if len(n.signature) > 0 && ref.Size <= groupFile && s.x.welcome.GetCompact() && len(s.x.wants) >= minGroupedDeltas {
+	if len(n.signature) > 0 && ref.Size <= groupFile && len(s.x.wants) >= minGroupedDeltas {
 		return s.addDelta(n, content)
 	}
 	if n.base.IsZero() && len(n.signature) == 0 && ref.Size <= groupFile {

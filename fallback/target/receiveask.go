@@ -78,7 +78,7 @@ func (f *contentReceiver) askFor(ctx context.Context, i int, b *base, sig delta.
 	if b == nil {
 		return f.x.l.writeMsg(frameNeed, m)
 	}
-	if f.x.hello.GetBrief() && f.x.wants[i].entry.Size <= groupFile {
+	if f.x.wants[i].entry.Size <= groupFile {
 		sig = sig.Brief()
 	}
 	if !b.digest.IsZero() && !b.signed {
@@ -173,11 +173,7 @@ func (f *contentReceiver) sign(i int) (*base, delta.Signature) {
 		b.Base = delta.Base{ReaderAt: from}
 		return b, delta.Signature{} // the source probably has the old version
 	}
-	sign := f.x.r.codec.Sign
-	if f.x.hello.GetArchives() {
-		sign = f.x.r.codec.SignArchive
-	}
-	sig, at, err := sign(io.NewSectionReader(from, 0, size), size, from)
+	sig, at, err := f.x.r.codec.SignArchive(io.NewSectionReader(from, 0, size), size, from)
 	if err != nil {
 		_ = open.Close()
 		return nil, delta.Signature{}

@@ -21,6 +21,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -154,9 +155,10 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 		hello.Unmarked = hello.GetUnmarked() || r.cfg.Subdirectory
 	}
 	welcome := &pb.PushWelcome{
-		Protocol: protocol, Version: r.cfg.Version, LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true,
+		Protocol: protocol, Version: r.cfg.Version, Format: logformat.Max,
+		// A pusher of 1.5.0 reads these.
+		LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true, TakesRules: true, TakesCopy: true, SparesIgnored: true,
 	}
-	welcome.TakesRules, welcome.TakesCopy, welcome.SparesIgnored = true, true, true
 	if seconds := hello.GetCopy().GetTimeoutSeconds(); seconds > 0 {
 		l.beat.Reset(min(heartbeatInterval, time.Duration(seconds)*time.Second/4))
 	}
@@ -191,6 +193,9 @@ func (r *Receiver) admit(h *pb.PushHello) error {
 	}
 	if r.cfg.Secret != nil && subtle.ConstantTimeCompare(r.cfg.Secret(h.GetSecret()), r.cfg.Want) != 1 {
 		return refused(CodeToken, "this is not the token of this target; it is in the file `token` of the target's data directory; pass it with --token-file, --token or GATESYNC_TOKEN")
+	}
+	if err := checkVersion("the pusher", h.GetVersion(), h.GetFormat()); err != nil {
+		return err
 	}
 	if !Policy(h.GetDelete()).Valid() {
 		return fmt.Errorf("%w: delete policy %q", ErrProtocol, h.GetDelete())

@@ -47,29 +47,3 @@ func (s *Summary) takeChanges(m *pb.PushReport) error {
 	}
 	return nil
 }
-
-// checkRequests refuses an option that an older target would ignore.
-func checkRequests(o Options, w *pb.PushWelcome) error {
-	var what string
-	switch {
-	case o.Copy != nil && !w.GetTakesCopy():
-		return refused(CodeVersion, "the target is gatesync %s, which is too old for `gatesync rsync`; upgrade it, or use `gatesync push`",
-			printable(w.GetVersion()))
-	case w.GetTakesRequests():
-		return nil
-	case o.MakeParents:
-		what = "create missing parent directories (--mkpath)"
-	case o.WaitFor > 0:
-		what = "wait for another push (--wait)"
-	case o.Owner != "":
-		what = "set the owner (--chown)"
-	case o.KeepModes:
-		what = "keep the modes of existing files (--no-perms)"
-	case o.ListChanges:
-		what = "list the changed paths (-v, -i)"
-	default:
-		return nil
-	}
-	return refused(CodeVersion, "the target is gatesync %s, which cannot %s; upgrade it, or leave out the option",
-		printable(w.GetVersion()), what)
-}

@@ -94,17 +94,6 @@ func withPushersRules(t config.Tree, hello *pb.PushHello) config.Tree {
 	return t
 }
 
-// checkRules refuses the rules of a push if an older target does not have them.
-func checkRules(asked cluster.Rules, w *pb.PushWelcome, tree *pb.PushTarget) error {
-	has := rulesIn(tree)
-	lacks := func(pattern string) bool { return !slices.Contains(has.Ignore, pattern) }
-	if w.GetTakesRules() || (isPlain(asked.Preset) || asked.Preset == has.Preset) && !slices.ContainsFunc(asked.Ignore, lacks) {
-		return nil
-	}
-	return refused(CodeVersion, "the target is gatesync %s, which cannot take these ignore rules from a push (--preset, --ignore); "+
-		"upgrade it, or give them to `gatesync receive` there", printable(w.GetVersion()))
-}
-
 // ignoreAt returns what a target's tree ignores of a source.
 func ignoreAt(tree *pb.PushTarget, source *manifest.Manifest) (*manifest.Ignore, error) {
 	r := rulesIn(tree)

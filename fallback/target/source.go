@@ -56,7 +56,7 @@ type Options struct {
 	DryRun bool
 	Fresh  bool  // fill the root even if it has lost its marker
 	Limit  int64 // bytes a second; 0: no limit
-	// Unmarked lets a local tree of the target do without a .gatesync directory. Older versions cannot open it then.
+	// Unmarked lets a local tree of the target do without a .gatesync directory.
 	Unmarked bool
 	// MakeParents creates the missing directories above the tree.
 	MakeParents bool
@@ -71,14 +71,12 @@ type Options struct {
 	// ListChanges fills Summary.Changes.
 	ListChanges     bool
 	mergedTreeRules map[string]cluster.Rules // TreeRules before MergeRules
-	stopIfExposed   bool                     // see pushSparing
-	spare           map[string][]Line        // by tree: the paths that the target must leave alone
 	successors      map[string]string        // by tree: see pb.PushTree
 	// TreeRules has the ignore rules of the source's trees, and Rules has further ones for all of them. The
-	// target adds both to its own. An older target cannot: it does without TreeRules, and is refused if it lacks Rules.
+	// target adds both to its own.
 	TreeRules map[string]cluster.Rules
 	Rules     cluster.Rules
-	// Copy is set by `gatesync rsync`.
+	// Copy is what `gatesync rsync` of 1.5.0 sends if sudo allows only a push.
 	Copy *Copy
 	// Begin is called when the target has let the source in, before the source is read.
 	// It may wait. If it fails, the push ends. nil: start at once.
@@ -110,7 +108,7 @@ type Summary struct {
 	Changes []Change // in path order; only with Options.ListChanges
 
 	// If the push has displaced content, DataDir is the target's data directory, and Conflicts has the
-	// ids of the first new conflicts. Older targets report neither.
+	// ids of the first new conflicts.
 	DataDir   string
 	Conflicts map[manifest.Path]string
 

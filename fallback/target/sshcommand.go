@@ -76,7 +76,7 @@ func quoteAll(words []string, quote func(string) string) string {
 }
 
 // TreeWithRules is Tree with the rules of a push. It leaves them out if `receive --tree` cannot express
-// one of the patterns. The greeting of the push has them, too, but older receivers do not read them there.
+// one of the patterns. The greeting of the push has them in any case.
 func (t SSH) TreeWithRules(name, preset string, ignore []string) (tree string, complete bool, err error) {
 	if tree, err = t.Tree(name, preset, nil); err != nil {
 		return "", false, err

@@ -244,8 +244,12 @@ func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 			k.setState(StatePushing, nil)
 		}
 	}
-	done, err := k.pushSparing(ctx, src, o)
+	conn, explain, err := k.dial(ctx, &o)
 	if err != nil {
+		return 0, err
+	}
+	done, err := Push(ctx, conn, src, o)
+	if err := explain(err); err != nil {
 		return 0, err
 	}
 	held := 0
@@ -298,7 +302,7 @@ func (k *targetPusher) dial(ctx context.Context, o *Options) (conn io.ReadWriteC
 	o.Rules = cluster.Rules{Preset: t.Preset, Ignore: t.Ignore}
 	rules := o.RulesOf(t.Trees[0])
 	tree, complete, err := over.TreeWithRules(t.Trees[0], rules.Preset, rules.Ignore)
-	if !complete { // an older receiver must not do without them
+	if !complete { // the greeting carries them as the rules of the push
 		o.MergeRules(rules)
 	}
 	if err != nil {

@@ -7,6 +7,7 @@
 //	lease      how long a run of `gatesync lock` may rely on a lock, and when it expires
 //	linkstate  measures the links to the members, and derives deadlines from them
 //	logformat  the newest format of the log
+//	minversion which other gatesync programs are too old for this one
 //	obsolete   ends the transfer of content that no path needs any more
 //	oldernode  reads the sentences of older versions
 //	pair       who the other of two members is, and the key by which a joiner proves its address

@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/remedy"
 	"github.com/gatesync/gatesync/internal/members/connset"
+	"github.com/gatesync/gatesync/internal/members/minversion"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -199,9 +200,6 @@ func (s *joinServer) admittedBefore(ctx context.Context, req *pb.JoinRequest, na
 // follower reports whether a joining node becomes an observer. It does if it asks for that,
 // or if Raft already has as many living members as the settings allow.
 func (s *joinServer) follower(req *pb.JoinRequest) bool {
-	if s.cfg.Log.Format() < machine.FollowersFormat {
-		return false
-	}
 	seated := lists.Filter(s.cfg.Log.Members(), func(m cluster.Member) bool {
 		return m.Role != cluster.Follower && string(m.ID) != req.GetNodeId() && (s.cfg.HoldsSeat == nil || s.cfg.HoldsSeat(m))
 	})
@@ -212,14 +210,13 @@ func (s *joinServer) follower(req *pb.JoinRequest) bool {
 // plausible checks the joiner's words on their own.
 func (s *joinServer) plausible(req *pb.JoinRequest) error {
 	switch {
+	case minversion.TooOld(req.GetVersion(), req.GetFormat()):
+		const advice = "install the version that the members run; the token is still good"
+		return invalid("%v", &minversion.Error{Who: "the joining node", Version: req.GetVersion(), Advice: advice})
 	case req.GetFormat() < s.cfg.Log.Format():
 		return invalid("the joining gatesync %s is too old for this cluster, whose log is of format %d: it knows formats up to %d: "+
 			"install the version that the members run; the token is still good",
 			req.GetVersion(), s.cfg.Log.Format(), req.GetFormat())
-	case req.GetFollower() && s.cfg.Log.Format() < machine.FollowersFormat:
-		return refused("the cluster's log is of format %d, observers need format %d: "+
-			"it is used as soon as every member runs this version of gatesync (`gatesync status` names those that do not); "+
-			"the token is still good", s.cfg.Log.Format(), machine.FollowersFormat)
 	case !cluster.IsNodeID(req.GetNodeId()):
 		return invalid("%q is not a node id", req.GetNodeId())
 	case !cluster.IsName(req.GetName()):

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/members/minversion"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -17,7 +18,7 @@ import (
 func joinRequestOK(now time.Time) *pb.JoinRequest {
 	return &pb.JoinRequest{
 		NodeId: "n-0123456789abcdef", Name: "gw2", Address: "h:1", Store: "s-1", ClockNs: now.UnixNano(),
-		Format: machine.Format, Trees: []string{"server", "tenants"},
+		Format: minversion.Format, Trees: []string{"server", "tenants"},
 	}
 }
 
@@ -51,6 +52,8 @@ func TestJoinersAreCheckedBeforeTheTokenIsUsed(t *testing.T) {
 		"clock 4 min":   {func(r *pb.JoinRequest) { r.ClockNs = now.Add(4 * time.Minute).UnixNano() }, ""},
 		"clock 3 hours": {func(r *pb.JoinRequest) { r.ClockNs = now.Add(-3 * time.Hour).UnixNano() }, "says 2026-01-01T09:00:00Z, this member's clock says 2026-01-01T12:00:00Z: they differ by 3h0m0s"},
 		"old program":   {func(r *pb.JoinRequest) { r.Format = 0 }, "too old"},
+		"release 1.4.0": {func(r *pb.JoinRequest) { r.Version = "1.4.0" }, "1.4.0, which is older than 1.5.0"},
+		"release 1.5.0": {func(r *pb.JoinRequest) { r.Version = "1.5.0" }, ""},
 		"bad id":        {func(r *pb.JoinRequest) { r.NodeId = "../../x" }, "not a node id"},
 		"bad name":      {func(r *pb.JoinRequest) { r.Name = "a\nb" }, "not a node name"},
 		"extra tree":    {func(r *pb.JoinRequest) { r.Trees = []string{"server", "tenants", "confg"} }, "does not know confg"},

@@ -96,8 +96,20 @@ const window = 4 * Piece
 
 // Dial connects to the daemon of a data directory. It returns a *NotRunningError if there
 // is none, and a *HungError if the daemon does not answer. Later calls also fail with a
-// *HungError when the daemon stops answering meanwhile.
+// *HungError when the daemon stops answering meanwhile. Dial refuses a daemon that is older than 1.5.0.
 func Dial(ctx context.Context, dir string) (*grpc.ClientConn, error) {
+	conn, err := connect(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkVersion(ctx, conn, dir); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return conn, nil
+}
+
+// connect is Dial for a daemon of any version.
+func connect(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 	c, err := dialSocket(ctx, dir)
 	if err != nil {
 		return nil, &NotRunningError{DataDir: dir, Cause: err}
@@ -163,13 +175,13 @@ func ServerOptions() []grpc.ServerOption {
 // got no answer, and a new connection gets none, either.
 // It returns an *EndedError if no daemon is left.
 func hung(ctx context.Context, dir string, err error) error {
-	if status.Code(err) == codes.Unimplemented { // commands need the code to fall back on older calls
+	if status.Code(err) == codes.Unimplemented {
 		return status.Errorf(codes.Unimplemented, "the daemon of %s runs an older version, which cannot do this: restart it", dir)
 	}
 	if status.Code(err) != codes.Unavailable || len(status.Convert(err).Details()) > 0 || ctx.Err() != nil {
 		return err // the daemon answered, or the caller gave up
 	}
-	conn, again := Dial(ctx, dir)
+	conn, again := connect(ctx, dir)
 	if silent, ok := errors.AsType[*HungError](again); ok {
 		silent.Begun = true
 		return silent

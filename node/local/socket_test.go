@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -38,6 +40,7 @@ func TestSocketInADeepDirectory(t *testing.T) {
 		t.Errorf("socket: %v %v", info, err)
 	}
 	srv := grpc.NewServer()
+	pb.RegisterProgramServer(srv, ProgramServer{})
 	go srv.Serve(ln)
 	defer srv.Stop()
 	conn, err := Dial(t.Context(), dir)
@@ -86,6 +89,7 @@ func TestDaemonThatEndsWhileItAnswers(t *testing.T) {
 		<-s.Context().Done()
 		return s.Context().Err()
 	}))...)
+	pb.RegisterProgramServer(srv, ProgramServer{})
 	go func() { defer close(over); _ = srv.Serve(ln) }()
 	conn, err := Dial(t.Context(), dir)
 	if err != nil {
@@ -132,6 +136,7 @@ func TestCallThatTheDaemonLacks(t *testing.T) {
 		t.Fatal(err)
 	}
 	srv := grpc.NewServer()
+	pb.RegisterProgramServer(srv, ProgramServer{})
 	go func() { _ = srv.Serve(ln) }() // Dial reports a failure
 	defer srv.Stop()
 	conn, err := Dial(t.Context(), dir)

@@ -6,11 +6,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/members/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -40,10 +38,7 @@ func RedeemSecret(ctx context.Context, via string, secret transport.Secret) (tra
 		ctx, cancel := context.WithTimeout(ctx, admitTimeout)
 		defer cancel()
 		res, err := pb.NewJoinSecretClient(conn).RedeemSecret(ctx, &pb.RedeemSecretRequest{Proof: proof})
-		switch {
-		case status.Code(err) == codes.Unimplemented:
-			err = fmt.Errorf("%s runs an older version, which knows no join secret: upgrade all members, or join with a token", via)
-		case err != nil:
+		if err != nil {
 			err = fmt.Errorf("%s did not admit this node: %w", via, err)
 		}
 		return res.GetToken(), res.GetProof(), err
@@ -59,8 +54,6 @@ func secretCommands(secret transport.Secret, clusterID string) ([]*pb.Command, e
 	if err != nil {
 		return nil, err
 	}
-	return []*pb.Command{
-		{Format: machine.Format, Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.UnattendedFormat}}},
-		{Format: machine.UnattendedFormat, Do: &pb.Command_PutSecret{PutSecret: &pb.PutSecret{JoinKey: v.JoinKey, MemberKey: v.MemberKey}}},
-	}, nil
+	put := &pb.PutSecret{JoinKey: v.JoinKey, MemberKey: v.MemberKey}
+	return []*pb.Command{{Format: logformat.Max, Do: &pb.Command_PutSecret{PutSecret: put}}}, nil
 }

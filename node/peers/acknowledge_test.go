@@ -26,10 +26,8 @@ import (
 type fleet map[cluster.NodeID]*fleetNode
 
 type fleetNode struct {
-	pb.UnimplementedClusterServer
 	fleet
 	parent  cluster.NodeID // "": a member of Raft
-	older   bool           // it has no stream of hellos
 	delay   time.Duration  // of its answers
 	applied atomic.Uint64
 	hellos  atomic.Int64 // that it has answered
@@ -71,10 +69,8 @@ func (f fleet) start(t *testing.T) {
 			State: func(context.Context) *pb.NodeState { return &pb.NodeState{Id: string(id), Applied: n.applied.Load()} },
 		})
 		server, port := grpc.NewServer(), bufconn.Listen(64<<10)
-		if pb.RegisterClusterServer(server, n); !n.older {
-			pb.RegisterHeartbeatServer(server, HelloServer{Hello: n.Hello})
-			n.beats.Register(server)
-		}
+		pb.RegisterHeartbeatServer(server, HelloServer{Hello: n.Hello})
+		n.beats.Register(server)
 		running.Go(func() { _ = server.Serve(port) })
 		var err error
 		n.conn, err = grpc.NewClient("passthrough:///node", grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -93,7 +89,7 @@ func (f fleet) start(t *testing.T) {
 func TestAcknowledgementNeedsNoRegularHello(t *testing.T) {
 	for _, waiter := range []cluster.NodeID{"left", "right", "cousin"} {
 		synctest.Test(t, func(t *testing.T) {
-			f := fleet{"left": {}, "right": {older: true}, "child": {parent: "left"}, "leaf": {parent: "child"}, "cousin": {parent: "right"}}
+			f := fleet{"left": {}, "right": {}, "child": {parent: "left"}, "leaf": {parent: "child"}, "cousin": {parent: "right"}}
 			f.start(t)
 			time.Sleep(5100 * time.Millisecond)
 			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
@@ -168,19 +164,4 @@ func TestOnlyAnAwaitedRevisionCausesExtraHellos(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestObserversBelowAnOlderNodeAcknowledgeEachRevision(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := fleet{"top": {older: true}, "child": {parent: "top"}, "leaf": {parent: "child"}}
-		f.start(t)
-		time.Sleep(5010 * time.Millisecond)
-
-		f.load(7)
-		for _, id := range []cluster.NodeID{"child", "leaf"} {
-			if heard, _ := f["top"].beats.Last(id); heard.State.GetApplied() != 7 {
-				t.Errorf("the older node has heard that %s has revision %d", id, heard.State.GetApplied())
-			}
-		}
-	})
 }

@@ -80,6 +80,7 @@ type Config struct {
 	Reached           func(id cluster.NodeID, term, index uint64) // how far a member's log is
 	Back              func()                                      // a member is heard again that was silent
 	DemotedToObserver func()                                      // a member says that this node is an observer
+	TooOld            func(id cluster.NodeID, why error)          // a member runs a program that this node refuses
 }
 
 // New returns a Heartbeats, with defaults for the fields that cfg leaves out.
@@ -192,7 +193,7 @@ func (p *Heartbeats) HelloRequest(ctx context.Context) *pb.HelloRequest {
 func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, stream *helloStream, req *pb.HelloRequest) {
 	link := p.cfg.Links.To(id)
 	begun := time.Now()
-	connected := stream.stream != nil || stream.unary
+	connected := stream.stream != nil
 	ctx, cancel := link.WithTimeout(ctx, HelloTimeout)
 	defer cancel()
 	conn, err := p.cfg.Dial.Dial(ctx, id)
@@ -254,6 +255,9 @@ func (p *Heartbeats) Hear(from cluster.NodeID, s *pb.NodeState, members []*pb.Me
 	}
 	if len(s.GetVersion()) > maxVersion || strings.ContainsFunc(s.GetVersion(), unicode.IsControl) || len(s.GetTrees()) > maxTreeStates {
 		return status.Errorf(codes.InvalidArgument, "%s reports a state that exceeds the limits", from)
+	}
+	if err := p.checkVersion(from, s); err != nil {
+		return err
 	}
 	clean(s)
 	p.hearLinks(from, s)

@@ -19,22 +19,15 @@ type helloStream struct {
 	stream  grpc.BidiStreamingClient[pb.PackedHello, pb.PackedHello] // nil: closed
 	cancel  context.CancelFunc
 	out, in helloCodec
-	unary   bool // the member has an older version, which knows only Cluster.Hello
 }
 
 // call sends a hello and returns the answer.
-func (s *helloStream) call(ctx context.Context, conn grpc.ClientConnInterface, req *pb.HelloRequest) (res *pb.HelloResponse, err error) {
-	if !s.unary {
-		wasOpen := s.stream != nil
-		if res, err = s.exchange(ctx, conn, req); err != nil && wasOpen && ctx.Err() == nil {
-			res, err = s.exchange(ctx, conn, req) // the member may have restarted since the last hello
-		}
-		if status.Code(err) != codes.Unimplemented {
-			return res, err
-		}
+func (s *helloStream) call(ctx context.Context, conn grpc.ClientConnInterface, req *pb.HelloRequest) (*pb.HelloResponse, error) {
+	wasOpen := s.stream != nil
+	res, err := s.exchange(ctx, conn, req)
+	if err != nil && wasOpen && ctx.Err() == nil {
+		return s.exchange(ctx, conn, req) // the member may have restarted since the last hello
 	}
-	res, err = pb.NewClusterClient(conn).Hello(ctx, req)
-	s.unary = err == nil // after a failure, the member may come back upgraded
 	return res, err
 }
 

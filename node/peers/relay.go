@@ -60,6 +60,9 @@ func (p *Heartbeats) HearRelayed(from cluster.NodeID, states []*pb.NodeState) {
 		if id == p.cfg.Self || id == from || !p.cfg.Topology.IsMember(id) || len(s.GetVersion()) > maxVersion || len(s.GetTrees()) > maxTreeStates {
 			continue
 		}
+		if isTooOld(s) {
+			continue
+		}
 		if old, ok := p.below[id]; !ok || at.After(old.at) {
 			clean(s)
 			p.below[id] = relayedState{at, s, from}

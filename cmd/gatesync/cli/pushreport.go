@@ -52,9 +52,6 @@ func newJSONPushes(pushes []*targetPush) []jsonPush {
 
 // printPush prints the result of one target as text. quiet prints only what needs attention, and with several, lines name their target.
 func (a *app) printPush(p *targetPush, quiet, several bool) {
-	if p.warning != "" {
-		fmt.Fprintln(a.Stderr, "warning:", p.warning)
-	}
 	for _, s := range p.done {
 		for _, warning := range s.Warnings {
 			fmt.Fprintf(a.Stderr, "warning: %s: %s\n", text.Name(p.name), warning)

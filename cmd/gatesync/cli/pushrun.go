@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
-	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/command/client"
 )
@@ -24,10 +23,9 @@ type targetPush struct {
 	name    string // as it was typed
 	options push.Options
 
-	done    []target.Summary
-	took    time.Duration
-	err     error
-	warning string
+	done []target.Summary
+	took time.Duration
+	err  error
 }
 
 // pushAll pushes to all targets in parallel, and prints the result of each when it ends.
@@ -70,9 +68,6 @@ func (a *app) pushOne(ctx context.Context, p *targetPush, showProgress bool) {
 	}
 	p.done, p.err = push.Run(ctx, p.options)
 	p.took = time.Since(begun)
-	if len(p.done) > 0 {
-		p.warning = rsync.PathWarning(ctx, p.options, p.done[0].Version)
-	}
 }
 
 // pushOutcome returns the error for the exit code, which is that of the worst result.

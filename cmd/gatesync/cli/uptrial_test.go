@@ -95,6 +95,7 @@ func TestTheTrialOutlastsARejoin(t *testing.T) {
 			t.Fatal(err)
 		}
 		pb.RegisterLocalServer(server, daemon)
+		pb.RegisterProgramServer(server, local.ProgramServer{})
 		go func() { _ = server.Serve(socket) }() // it ends with Stop
 		t.Cleanup(server.Stop)
 		if err := a.tryDaemon(t.Context()); (err != nil) != (failed != nil) || daemon.calls.Load() != 2 {

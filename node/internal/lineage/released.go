@@ -3,14 +3,12 @@ package lineage
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -80,59 +78,6 @@ func judgeUnrecorded(ours, theirs *side) ranking {
 }
 
 func (s *summary) isEmpty() bool { return s.Format != 0 && s.End == 0 }
-
-// note is the summary and the answer of release 5d4a65de.
-type note struct {
-	raftstore.Mark      // an entry that the sender knows to be committed
-	OnlyVoter      bool `json:"v,omitempty"` // the sender's log has the receiver as the only voter
-	Lost           bool `json:"l,omitempty"` // the sender lacks the entry that the receiver has named
-	Led            bool `json:"q,omitempty"` // the sender hears a leader
-	lastRun
-}
-
-// Tell implements transport.History.
-func (g *Guard) Tell(peer cluster.NodeID) string {
-	if !g.open.Load() || peer == g.node.File.Node {
-		return ""
-	}
-	s := g.summarizeFor(peer)
-	if s.Observer {
-		return ""
-	}
-	n := note{Mark: s.Last, OnlyVoter: s.onlyVoter() == peer && !s.Rebuilding, Lost: g.Awaits(peer), Led: s.Leader != "", lastRun: s.Run}
-	if s.onlyVoter() == s.Node { // the entries that it has committed alone prove nothing
-		n.Mark = g.node.Log.Mark(s.Run.Index)
-	}
-	text, _ := json.Marshal(n) // it has only numbers
-	return string(text)
-}
-
-// Hear implements transport.History.
-func (g *Guard) Hear(peer cluster.NodeID, text string, refused bool) error {
-	if !g.open.Load() {
-		return errStarting
-	}
-	var n note
-	if json.Unmarshal([]byte(text), &n) != nil { // an observer or an earlier release
-		return nil
-	}
-	c := g.releasedContact(peer, g.node.File.CurrentIncarnation())
-	theirs := &c.theirs
-	theirs.Last, theirs.Shared, theirs.End, theirs.Run = n.Mark, n.Mark, n.Mark.Index, n.lastRun
-	theirs.LacksLast = n.Lost
-	theirs.WentBack = n.Lost
-	if n.OnlyVoter {
-		theirs.Voters = []cluster.NodeID{c.ours.Node}
-	}
-	if n.Led {
-		theirs.Leader = peer // the note does not say which one
-	}
-	c.ours.answer = lookUp(g.ownLog(), &c.ours.summary, &theirs.summary)
-	if h, _ := g.node.Peers.Last(peer); errors.As(h.Err, new(*conflictError)) {
-		c.dialed, _ = g.node.Book.Address(peer)
-	}
-	return g.meet(c, true, refused)
-}
 
 func (g *Guard) releasedContact(peer cluster.NodeID, in cluster.Incarnation) (c contact) {
 	c.ours.summary, c.theirs.summary = g.summarizeFor(peer), summary{Node: peer, Incarnation: in}

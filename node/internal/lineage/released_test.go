@@ -1,12 +1,10 @@
 package lineage
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/raftstore"
 )
 
 // logOf has one server for each letter. Capitals vote.
@@ -62,12 +60,5 @@ func TestOnlyASmallTakeoverReturns(t *testing.T) {
 		if got := judge(ours, &side{summary: summary{Incarnation: first, Left: ours.Incarnation}}); got != want {
 			t.Errorf("%+v: verdict %d, want %d", ours, got, want)
 		}
-	}
-}
-
-func TestNoteHasTheReleasedKeys(t *testing.T) {
-	text, err := json.Marshal(note{raftstore.Mark{Index: 1, Term: 2, Hash: 3, Revision: 4, Files: 5}, true, true, true, lastRun{6, 7, 8, 9}})
-	if want := `{"i":1,"t":2,"h":3,"r":4,"f":5,"v":true,"l":true,"q":true,"s":6,"rt":7,"ri":8,"a":9}`; err != nil || string(text) != want {
-		t.Errorf("%s, %v", text, err)
 	}
 }

@@ -53,7 +53,8 @@ type PushHello struct {
 	Copy  *PushCopy     `protobuf:"bytes,40,opt,name=copy,proto3" json:"copy,omitempty"` // only from `gatesync rsync`
 	// The ignore rules of the source's trees alone. The target deletes no path that they ignore.
 	SourceRules   []*PushTarget `protobuf:"bytes,41,rep,name=source_rules,json=sourceRules,proto3" json:"source_rules,omitempty"`
-	Sender        *PushSender   `protobuf:"bytes,42,opt,name=sender,proto3" json:"sender,omitempty"` // not needed for a cluster
+	Format        uint32        `protobuf:"varint,60,opt,name=format,proto3" json:"format,omitempty"` // the newest log format that the program understands; 0 up to 1.5.0
+	Sender        *PushSender   `protobuf:"bytes,42,opt,name=sender,proto3" json:"sender,omitempty"`  // not needed for a cluster
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -270,6 +271,13 @@ func (x *PushHello) GetSourceRules() []*PushTarget {
 	return nil
 }
 
+func (x *PushHello) GetFormat() uint32 {
+	if x != nil {
+		return x.Format
+	}
+	return 0
+}
+
 func (x *PushHello) GetSender() *PushSender {
 	if x != nil {
 		return x.Sender
@@ -419,6 +427,7 @@ type PushWelcome struct {
 	TakesRequests bool                   `protobuf:"varint,7,opt,name=takes_requests,json=takesRequests,proto3" json:"takes_requests,omitempty"`  // the target understands the fields 18 to 22 of PushHello
 	TakesRules    bool                   `protobuf:"varint,15,opt,name=takes_rules,json=takesRules,proto3" json:"takes_rules,omitempty"`          // the rules of the trees include PushHello.rules
 	TakesCopy     bool                   `protobuf:"varint,20,opt,name=takes_copy,json=takesCopy,proto3" json:"takes_copy,omitempty"`             // the target understands PushHello.copy
+	Format        uint32                 `protobuf:"varint,60,opt,name=format,proto3" json:"format,omitempty"`                                    // as in PushHello
 	SparesIgnored bool                   `protobuf:"varint,21,opt,name=spares_ignored,json=sparesIgnored,proto3" json:"spares_ignored,omitempty"` // it follows PushHello.source_rules
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -515,6 +524,13 @@ func (x *PushWelcome) GetTakesCopy() bool {
 		return x.TakesCopy
 	}
 	return false
+}
+
+func (x *PushWelcome) GetFormat() uint32 {
+	if x != nil {
+		return x.Format
+	}
+	return 0
 }
 
 func (x *PushWelcome) GetSparesIgnored() bool {
@@ -1636,7 +1652,7 @@ var File_gatesync_v1_push_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xc1\x06\n" +
+	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xd9\x06\n" +
 	"\tPushHello\x12\x1e\n" +
 	"\n" +
 	"root_umask\x18\xdc\x06 \x01(\rR\trootUmask\x12\x1a\n" +
@@ -1667,7 +1683,8 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\flist_changes\x18\x16 \x01(\bR\vlistChanges\x12-\n" +
 	"\x05rules\x18\x1e \x03(\v2\x17.gatesync.v1.PushTargetR\x05rules\x12)\n" +
 	"\x04copy\x18( \x01(\v2\x15.gatesync.v1.PushCopyR\x04copy\x12:\n" +
-	"\fsource_rules\x18) \x03(\v2\x17.gatesync.v1.PushTargetR\vsourceRules\x12/\n" +
+	"\fsource_rules\x18) \x03(\v2\x17.gatesync.v1.PushTargetR\vsourceRules\x12\x16\n" +
+	"\x06format\x18< \x01(\rR\x06format\x12/\n" +
 	"\x06sender\x18* \x01(\v2\x17.gatesync.v1.PushSenderR\x06sender\"H\n" +
 	"\n" +
 	"PushSender\x12\x0e\n" +
@@ -1678,7 +1695,7 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\x06levels\x18\x01 \x01(\rR\x06levels\x12\x1b\n" +
 	"\troot_mode\x18\x02 \x01(\rR\brootMode\x12\x18\n" +
 	"\aguarded\x18\x03 \x01(\bR\aguarded\x12'\n" +
-	"\x0ftimeout_seconds\x18\x04 \x01(\rR\x0etimeoutSeconds\"\xe0\x02\n" +
+	"\x0ftimeout_seconds\x18\x04 \x01(\rR\x0etimeoutSeconds\"\xf8\x02\n" +
 	"\vPushWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12-\n" +
@@ -1691,7 +1708,8 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\vtakes_rules\x18\x0f \x01(\bR\n" +
 	"takesRules\x12\x1d\n" +
 	"\n" +
-	"takes_copy\x18\x14 \x01(\bR\ttakesCopy\x12%\n" +
+	"takes_copy\x18\x14 \x01(\bR\ttakesCopy\x12\x16\n" +
+	"\x06format\x18< \x01(\rR\x06format\x12%\n" +
 	"\x0espares_ignored\x18\x15 \x01(\bR\rsparesIgnored\"m\n" +
 	"\n" +
 	"PushTarget\x12\x12\n" +

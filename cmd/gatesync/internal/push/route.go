@@ -51,12 +51,9 @@ func (o *Options) route() (dialer, error) {
 
 // treeFlag returns the --tree of a receiver that this push starts.
 func (o *Options) treeFlag(at target.SSH) (string, error) {
-	if o.Push.Copy != nil { // such a receiver takes the rules from the greeting, and they may be too long for a command line
-		return at.Tree(cmp.Or(o.Tree, "tree"), "", nil)
-	}
 	rules := o.Push.RulesOf(o.Tree)
 	tree, complete, err := at.TreeWithRules(cmp.Or(o.Tree, "tree"), rules.Preset, rules.Ignore)
-	if !complete { // an older receiver must not do without them
+	if !complete { // the greeting carries them as the rules of the push
 		o.Push.MergeRules(rules)
 	}
 	return tree, err

@@ -38,8 +38,8 @@ func TestValues(t *testing.T) {
 	if c.Perms || c.Timeout != 7*time.Second || c.Chown != "u" || c.Sources[0] != "-a" {
 		t.Errorf("%+v", c)
 	}
-	if got := strings.Join(ignoreRulesOf(c.Rules).patterns("", ""), " "); got != "/**/*.bak !/**/keep" {
-		t.Errorf("patterns: %s", got)
+	if len(c.Rules) != 2 || c.Rules[0].Pattern != "keep" || c.Rules[1].Pattern != "*.bak" {
+		t.Errorf("rules: %+v", c.Rules)
 	}
 	for text, want := range map[string]int64{"0": 0, "100": 102400, "1.5m": 3 << 19, "2KB": 2000, "1MiB": 1 << 20, "600b": 600} {
 		if got, err := parseRate(text); got != want || err != nil {

@@ -2,6 +2,5 @@
 // It does not speak rsync's protocol. docs/rsync.md lists the differences.
 //
 // options.go has the table of options, which command.go reads a command line with. run.go starts the transfer, which
-// package transfer makes, and report.go tells the result. The files named push*.go serve a host that accepts only
-// pushes, because its gatesync is older or a rule of sudo allows nothing else.
+// package transfer makes, and report.go tells the result.
 package rsync

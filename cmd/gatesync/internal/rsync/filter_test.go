@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/filter"
-	"github.com/gatesync/gatesync/manifest"
 )
 
 // Generated rules leave the same paths as they do in rsync, with and without a slash after the source.
@@ -106,17 +105,10 @@ func TestWildcardsAgreeWithRsync(t *testing.T) {
 func leftBy(t *testing.T, rules []filter.Rule, dir string, paths []string) (left []string) {
 	t.Helper()
 	excludes := func(dir, p string) bool {
-		ignore, err := manifest.NewIgnore("", ignoreRulesOf(rules).patterns(dir, ""))
-		if err != nil {
-			t.Fatal(err)
-		}
 		name, isDir := strings.CutSuffix(p, "/")
-		inCopy, inPush := false, ignore.Match(manifest.Path(name), isDir)
+		inCopy := false
 		for q := (filter.Query{Path: filepath.Join(dir, name), IsDir: isDir}); q.Path != "."; q.Path, q.IsDir = filepath.Dir(q.Path), true {
 			inCopy = inCopy || filter.NewScope(rules).Excludes(q)
-		}
-		if inCopy != inPush {
-			t.Errorf("%+v: a copy excludes %q: %v, and a push: %v", rules, p, inCopy, inPush)
 		}
 		return inCopy
 	}

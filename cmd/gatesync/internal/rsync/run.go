@@ -15,7 +15,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
-	"github.com/gatesync/gatesync/internal/members/oldernode"
+	"github.com/gatesync/gatesync/internal/members/minversion"
 )
 
 // Environment is what a command needs from its process.
@@ -85,23 +85,18 @@ func (c *Command) runRemote(ctx context.Context, env Environment, r *report) (er
 		}
 		return err
 	})
-	if errors.Is(err, transfer.ErrOnlyPushes) {
-		o.Stderr = nil // the first login has shown it
-		r.warn(c.host.Host + pathIgnored)
-	}
-	if errors.Is(err, transfer.ErrOnlyPushes) || c.mayAcceptPush(err) {
-		return c.runAsPush(ctx, o, env.Host.Umask, r)
-	}
-	return err
+	return explainRefusal(c.host.Host, err)
 }
 
-// mayAcceptPush reports whether the other host's failure can come from an older gatesync, or from a rule of sudo or a
-// script that allows only the command of a push.
-func (c *Command) mayAcceptPush(err error) bool {
+// explainRefusal adds advice if the other host has run a command that has not begun a copy.
+func explainRefusal(host string, err error) error {
 	const notFound, sshFailed = 127, 255
-	exit, ok := errors.AsType[*target.SSHExitError](err)
-	return ok && (oldernode.LacksCopy(exit) ||
-		exit.Code > 0 && exit.Code != notFound && exit.Code != sshFailed && c.beyondPush(c.host.Path) == "")
+	exit, hasExited := errors.AsType[*target.SSHExitError](err)
+	if !hasExited || exit.Code <= 0 || exit.Code == notFound || exit.Code == sshFailed {
+		return err
+	}
+	return fmt.Errorf("%w; %s needs gatesync %s or later, and a rule of sudo or a script there must allow `gatesync receive --stdio --copy`",
+		err, host, minversion.Number)
 }
 
 // remoteProgram returns the command that starts gatesync at the destination. A script that names

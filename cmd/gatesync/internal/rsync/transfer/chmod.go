@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -44,11 +43,6 @@ func (c *Chmod) Add(list string) error {
 		*c = append(*c, change)
 	}
 	return nil
-}
-
-// SetsSpecialBits reports whether an item sets the setuid, setgid or sticky bit.
-func (c Chmod) SetsSpecialBits() bool {
-	return slices.ContainsFunc(c, func(m modeChange) bool { return m.Op != '-' && m.Set > 0o777 })
 }
 
 func bits(letters string, meaning map[rune]uint32) (all uint32) {

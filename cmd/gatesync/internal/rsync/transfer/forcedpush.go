@@ -11,7 +11,6 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/realpath"
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	"github.com/gatesync/gatesync/internal/state/saved"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -19,7 +18,6 @@ import (
 
 // NarrowPush makes the directory that a pusher has asked for the only tree.
 func (k *Key) NarrowPush(cfg *target.ReceiverConfig, asked string, hello *pb.PushHello) (err error) {
-	asked = cmp.Or(asked, oldernode.AskedTree(k.Command))
 	name, path, _ := strings.Cut(strings.Split(asked, ",")[0], "=")
 	if same := slices.Equal(k.Flags, []string{strings.Replace(asked, "=~/", "=", 1)}); asked == "" || same && k.Command == "" {
 		k.beginAtHome(cfg, path)

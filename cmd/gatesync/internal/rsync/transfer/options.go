@@ -42,22 +42,6 @@ type Options struct {
 	restores bool // the source is a batch of saved files: none expires, none counts as brought, and directories stay as they are
 }
 
-// needsVersion2 names an option that a host with the first version of the protocol would ignore, or returns "".
-func (o Options) needsVersion2() string {
-	switch {
-	case o.Pull: // the receiver carries them out
-	case o.InPlace:
-		return "--inplace"
-	case o.Backup:
-		return "--backup"
-	case o.SafeLinks:
-		return "--safe-links"
-	case o.NoSave:
-		return "--no-save"
-	}
-	return ""
-}
-
 // Host is what an end needs from its process.
 type Host struct {
 	Umask         uint32

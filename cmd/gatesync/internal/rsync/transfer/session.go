@@ -9,6 +9,8 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+
+	"github.com/gatesync/gatesync/internal/members/minversion"
 )
 
 // The other host greets with one of these, after whatever its login shell prints.
@@ -16,19 +18,20 @@ const (
 	greeting       = "\x00gatesync copy\x00"
 	pushGreeting   = "\x00gatesync push\x00"
 	maxShellOutput = 64 << 10
-	// version follows the greeting as one byte. A later command learns from it which options the host knows.
+	// version follows the greeting as one byte. It has not changed since 1.0.0.
 	version = "\x02"
 	// CopyRequest answers the greeting of a push. A forced command then greets again, and an older one refuses.
 	CopyRequest = "copy\n"
 )
 
 var (
-	// ErrOnlyPushes means that the other host has started a receiver for pushes, as an older forced command does.
-	ErrOnlyPushes = errors.New("the other host accepts only pushes")
 	// ErrNoGreeting means that no gatesync has answered.
 	ErrNoGreeting = errors.New("the command has ended without a greeting")
 
-	errProtocol = Errorf(ExitStream, "the other end does not follow the protocol")
+	// errPushGreeting means that a forced command has started a receiver for pushes.
+	errPushGreeting = errors.New("the other host has greeted for a push")
+	errTooOld       = Errorf(ExitProtocol, "%v", &minversion.Error{Who: "the other host", Advice: "upgrade it; nothing was changed"})
+	errProtocol     = Errorf(ExitStream, "the other end does not follow the protocol")
 )
 
 // Traffic is the number of bytes that the command has sent and received.
@@ -70,8 +73,9 @@ func Remote(ctx context.Context, conn io.ReadWriteCloser, o Options, host Host, 
 	theirs, forced, err := peer.requestCopy(conn)
 	if err != nil {
 		return Traffic{}, cmp.Or(context.Cause(peer.ctx), err)
-	} else if option := o.needsVersion2(); theirs < 2 && option != "" {
-		return Traffic{}, Errorf(ExitProtocol, "gatesync on the other host is too old for %s; nothing was changed; upgrade it", option)
+	}
+	if theirs < version[0] {
+		return Traffic{}, errTooOld
 	}
 	var failed atomic.Bool
 	report := func(e Event) {
@@ -95,25 +99,17 @@ func Remote(ctx context.Context, conn io.ReadWriteCloser, o Options, host Host, 
 	return Traffic{peer.sent.Load(), peer.received.Load()}, err
 }
 
-// Probe only begins a copy, and closes conn. It returns ErrOnlyPushes for an older forced command.
-func Probe(ctx context.Context, conn io.ReadWriteCloser) error {
-	peer := newStream(ctx, conn)
-	defer peer.close()
-	_, _, err := peer.requestCopy(conn)
-	return err
-}
-
 // requestCopy waits until the other end is ready for a copy. A forced command expects a push, and has to be asked.
 func (s *stream) requestCopy(conn io.Writer) (theirVersion byte, forced bool, err error) {
 	theirVersion, err = s.awaitGreeting(maxShellOutput)
-	if !errors.Is(err, ErrOnlyPushes) {
+	if !errors.Is(err, errPushGreeting) {
 		return theirVersion, false, err
 	}
 
 	_, _ = io.WriteString(conn, CopyRequest) // reading fails, too
 	theirVersion, err = s.awaitGreeting(len(greeting + version))
 	if err != nil {
-		return 0, true, ErrOnlyPushes
+		return 0, true, errTooOld
 	}
 	return theirVersion, true, nil
 }
@@ -127,7 +123,7 @@ func (s *stream) awaitGreeting(within int) (theirVersion byte, _ error) {
 		case bytes.HasSuffix(heard[:n], []byte(greeting)):
 			return heard[n], nil
 		case bytes.HasSuffix(heard[:n+1], []byte(pushGreeting)):
-			return 0, ErrOnlyPushes
+			return 0, errPushGreeting
 		}
 	}
 	return 0, ErrNoGreeting

@@ -55,13 +55,13 @@ func TestCopyInEachDirection(t *testing.T) {
 	}
 }
 
-func TestOlderHostIsRefusedAnOptionThatItWouldIgnore(t *testing.T) {
+func TestOlderHostIsRefused(t *testing.T) {
 	here, there := net.Pipe()
 	go func() {
 		_, _ = io.WriteString(there, greeting+"\x01")
 		_ = there.Close()
 	}()
-	if _, err := Remote(t.Context(), here, Options{InPlace: true}, Host{}, nil); err == nil || WithCode(0, err).Code != ExitProtocol {
+	if _, err := Remote(t.Context(), here, Options{}, Host{}, nil); err == nil || WithCode(0, err).Code != ExitProtocol {
 		t.Error(err)
 	}
 }

@@ -1,0 +1,11 @@
+package target
+
+import "github.com/gatesync/gatesync/internal/members/minversion"
+
+// checkVersion refuses the other end of a push if its program is too old.
+func checkVersion(who, version string, format uint32) error {
+	if !minversion.TooOld(version, format) {
+		return nil
+	}
+	return refused(CodeVersion, "%v", &minversion.Error{Who: who, Version: printable(version), Advice: "upgrade it; nothing was changed"})
+}
