@@ -18,10 +18,6 @@ type Config struct {
 	DataDir string `yaml:"-"`
 	// HTTPUnset means that HTTP was not configured, so the daemon may take another port.
 	HTTPUnset bool `yaml:"-"`
-	// OmitSSHTargets makes Text write an empty ssh_targets as a comment. See SSHTargetsFormat.
-	OmitSSHTargets bool `yaml:"-"`
-	// OmitGatewayRole makes Text write gateway_role as a comment. See GatewayRoleFormat.
-	OmitGatewayRole bool `yaml:"-"`
 	// Prepared is true if a new node has read these settings from its file. Write then adds only missing trees and rules.
 	Prepared bool `yaml:"-"`
 

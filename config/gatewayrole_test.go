@@ -2,21 +2,16 @@ package config
 
 import "testing"
 
-// An earlier release refuses the key, so it is written only if it was given and no node can go back.
-func TestTheGatewayRoleIsWrittenOnlyWhereItMayBe(t *testing.T) {
-	for _, c := range []struct {
-		role string
-		omit bool
-		want string
-	}{{"", false, ""}, {WSO2Worker, false, WSO2Worker}, {WSO2Worker, true, ""}} {
+func TestTheGatewayRoleIsWrittenOnlyIfItWasGiven(t *testing.T) {
+	for _, role := range []string{"", WSO2Worker} {
 		cfg := Default()
-		cfg.GatewayRole, cfg.OmitGatewayRole = c.role, c.omit
+		cfg.GatewayRole = role
 		text, err := cfg.Text()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if read, err := Parse(text); err != nil || read.GatewayRole != c.want {
-			t.Errorf("%+v: the file has %q, %v", c, read.GatewayRole, err)
+		if read, err := Parse(text); err != nil || read.GatewayRole != role {
+			t.Errorf("%q: the file has %q, %v", role, read.GatewayRole, err)
 		}
 	}
 }

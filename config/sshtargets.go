@@ -11,10 +11,6 @@ import (
 
 const sshTargetsKey = "ssh_targets"
 
-// SSHTargetsFormat is the first format of the log whose programs all know ssh_targets. A node
-// of a cluster with an earlier format can go back to a release that refuses the key.
-const SSHTargetsFormat = 3
-
 // AddSSHTargets adds entries to ssh_targets in the settings file of a data directory,
 // and creates the key if it is missing. Everything else in the file stays as it is. If
 // the file cannot be changed, the error says what to add by hand.

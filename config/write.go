@@ -76,7 +76,7 @@ listen: {{q .Listen}}
 # The targets that this node may push to over ssh. "gatesync targets add" adds to
 # the list of the node on which it runs; other nodes need the entry to take over.
 {{if .SSHTargets}}ssh_targets:{{range .SSHTargets}}
-  - {{q .}}{{end}}{{else}}{{if .OmitSSHTargets}}# {{end}}ssh_targets: []   # [ssh://deploy@gw9.example.com/opt/gateway/conf]{{end}}
+  - {{q .}}{{end}}{{else}}ssh_targets: []   # [ssh://deploy@gw9.example.com/opt/gateway/conf]{{end}}
 
 # How much content this node sends in a second, to all others together. Small
 # files go first. The limit also holds for gatesync push.
@@ -96,7 +96,7 @@ listen: {{q .Listen}}
 # For the preset wso2: manager, or worker if the gateway runs with -DworkerNode. On a worker,
 # a return to an earlier version of an artifact counts as a refusal and is not replicated.
 # Without this key, the node has the role with which it was made.
-{{if or .OmitGatewayRole (not .GatewayRole)}}# {{end}}gateway_role: {{or .GatewayRole "manager"}}
+{{if not .GatewayRole}}# {{end}}gateway_role: {{or .GatewayRole "manager"}}
 
 # Deletions are held until an operator approves them if, within a minute, they are
 # more than this many entries and more than this many percent of the tree.

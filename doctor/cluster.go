@@ -116,9 +116,6 @@ func unreachable(s *checkBuilder, c Cluster, m Member) {
 	s.found(m.Name, f)
 }
 
-// OneWay describes a member that reaches this node and cannot be reached from it.
-func OneWay(m Member) Finding { return convert(diagnosis.OneWay(m.Name, m.Address, m.Err), m.Name) }
-
 // isolated reports whether this node reaches none of several other members.
 func (c Cluster) isolated() bool {
 	return len(c.Members) > 1 && !slices.ContainsFunc(c.Members, func(m Member) bool { return m.reached() || m.Observer && m.Heard })

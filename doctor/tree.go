@@ -69,9 +69,6 @@ func checkTree(s *checkBuilder, f Facts, t Tree) {
 	}
 }
 
-// TreeFull describes a tree whose disk has less free space than the reserve.
-func TreeFull(free, reserve int64) Finding { return convert(diagnosis.TreeFull(free, reserve), "") }
-
 // treeUser names a daemon that runs as the gateway's user, or with more rights than it needs.
 func treeUser(s *checkBuilder, d Data, t Tree) {
 	switch {

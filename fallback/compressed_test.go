@@ -45,18 +45,18 @@ func (s *compressedMem) PutCompressed(ref manifest.BlobRef, block []byte) error 
 	return s.PutKnown(ref, bytes.NewReader(content))
 }
 
-func TestBlobsTravelAsStoredOnlyOnAFastLinkBetweenNewNodes(t *testing.T) {
+func TestBlobsTravelAsStoredOnlyOnAFastLinkBetweenCompressedStores(t *testing.T) {
 	plain := func(*Push) {}
 	limited := func(p *Push) { withCompressed(p); p.Limit(1 << 30) }
 	for name, test := range map[string]struct {
 		sender, receiver func(*Push)
 		isFast, want     bool
 	}{
-		"a fast link":       {withCompressed, withCompressed, true, true},
-		"an unproven link":  {withCompressed, withCompressed, false, false},
-		"a limit":           {limited, withCompressed, true, false},
-		"an older sender":   {plain, withCompressed, true, false},
-		"an older receiver": {withCompressed, plain, true, false},
+		"a fast link":      {withCompressed, withCompressed, true, true},
+		"an unproven link": {withCompressed, withCompressed, false, false},
+		"a limit":          {limited, withCompressed, true, false},
+		"a plain sender":   {plain, withCompressed, true, false},
+		"a plain receiver": {withCompressed, plain, true, false},
 	} {
 		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)

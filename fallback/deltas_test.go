@@ -12,13 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
-
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/manifest"
-	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // editedBlob is an old version and a new one that differs in some bytes.
@@ -37,8 +33,8 @@ func edit(size int, seed uint64) editedBlob {
 	return e
 }
 
-// learnCapabilities lets a node learn that its peers accept deltas.
-func learnCapabilities(t *testing.T, a *testNode, ids ...string) {
+// warmUp opens the streams to some peers, so that a test measures no first contact.
+func warmUp(t *testing.T, a *testNode, ids ...string) {
 	t.Helper()
 	if _, err := a.Spread(testContext(t), a.store.addAll(content(1, 10, 99)), nil, nodes(ids...), all(len(ids)+1)); err != nil {
 		t.Fatal(err)
@@ -54,7 +50,7 @@ func TestSpreadSendsDifferences(t *testing.T) {
 		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			a, b, c := net.node("n-a"), net.node("n-b"), net.node("n-c")
-			learnCapabilities(t, a, "n-b", "n-c")
+			warmUp(t, a, "n-b", "n-c")
 			before := a.Stats().Sent
 			e := edit(size, 1)
 			for _, n := range []*testNode{a, b} {
@@ -154,8 +150,8 @@ func TestPromise_NoLoss_ADeltaAgainstAnotherBase(t *testing.T) {
 		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			a, b := net.node("n-a"), net.node("n-b")
-			learnCapabilities(t, a, "n-b")
-			learnCapabilities(t, b, "n-a")
+			warmUp(t, a, "n-b")
+			warmUp(t, b, "n-a")
 			e := edit(size, 3)
 			a.store.add(e.old)
 			a.store.add(e.content)
@@ -180,91 +176,6 @@ func TestPromise_NoLoss_ADeltaAgainstAnotherBase(t *testing.T) {
 			}
 			if !b.store.holds(refs) || !bytes.Equal(b.store.blobs[e.ref.Digest], e.content) || b.Stats().Useless != 2 {
 				t.Errorf("fetched: %+v", b.Stats())
-			}
-		}))
-	}
-}
-
-// oldPeer is a peer of a version that knows neither deltas nor packed data. It neither
-// reads nor sends those fields.
-type oldPeer struct {
-	*server
-	t *testing.T
-}
-
-type legacyStream struct {
-	grpc.ServerStream
-	t *testing.T
-}
-
-func (v oldPeer) Push(s grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
-	return v.server.Push(&grpc.GenericServerStream[pb.PushRequest, pb.PushResponse]{ServerStream: legacyStream{s, v.t}})
-}
-
-func (v oldPeer) Fetch(s grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse]) error {
-	return v.server.Fetch(&grpc.GenericServerStream[pb.FetchRequest, pb.FetchResponse]{ServerStream: legacyStream{s, v.t}})
-}
-
-func (s legacyStream) RecvMsg(m any) error {
-	err := s.ServerStream.RecvMsg(m)
-	switch m := m.(type) {
-	case *pb.PushRequest:
-		if len(m.GetPacked()) > 0 {
-			s.t.Error("packed data to who does not unpack")
-		}
-		for _, p := range m.GetPieces() {
-			if p.GetForm() != formWhole {
-				s.t.Error("a delta to who does not know any")
-			}
-		}
-		for _, b := range m.GetOffer().GetBlobs() {
-			b.Base, b.Begun = nil, 0
-		}
-	case *pb.FetchRequest:
-		m.Unpacks = false
-		for _, b := range m.GetWant() {
-			b.Base, b.Begun = nil, 0
-		}
-	}
-	return err
-}
-
-func (s legacyStream) SendMsg(m any) error {
-	if r, ok := m.(*pb.PushResponse); ok {
-		r = proto.Clone(r).(*pb.PushResponse)
-		r.Deltas, r.Unpacks = false, false
-		if n := r.GetNeeds(); n != nil {
-			n.Over, n.Begun = nil, nil
-		}
-		m = r
-	}
-	return s.ServerStream.SendMsg(m)
-}
-
-func TestAPeerThatKnowsNoDeltas(t *testing.T) {
-	for name, size := range deltaSizes {
-		t.Run(name, inVirtualTime(func(t *testing.T) {
-			net := newNet(t)
-			a := net.node("n-a")
-			s := newMemStore("s-old")
-			old := NewPush("n-old", s, net, nil)
-			defer old.Close()
-			net.serve("n-old", oldPeer{&server{push: old}, t})
-			learnCapabilities(t, a, "n-old")
-			e := edit(size, 4)
-			a.store.add(e.old)
-			s.add(e.old)
-			a.store.add(e.content)
-			refs := []manifest.BlobRef{e.ref}
-			if _, err := a.Spread(testContext(t), refs, e.bases, nodes("n-old"), all(2)); err != nil || !s.holds(refs) {
-				t.Fatal(err)
-			}
-			delete(a.store.blobs, e.ref.Digest)
-			if err := a.Fetch(testContext(t), refs, e.bases, nodes("n-old"), nil); err != nil || !a.store.holds(refs) {
-				t.Fatal(err)
-			}
-			if n := a.Stats().Fetched.Deltas.Blobs + a.Stats().Sent.Deltas.Blobs; n != 0 {
-				t.Errorf("%d deltas", n)
 			}
 		}))
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -112,6 +113,8 @@ type session struct {
 	open  map[uint64]*batch // not yet answered, or not yet sent completely
 	ready []*batch          // what the peer needs of them is known, and still to be sent
 	last  uint64            // the id of the last batch
+
+	takesCompressed atomic.Bool // the peer has said that its store takes compressed blobs
 }
 
 // session opens a stream for a first batch and sends batches until the stream fails,
@@ -125,9 +128,6 @@ func (l *lane) session(first *batch) (err error) {
 	})
 	var receiving sync.WaitGroup
 	defer func() {
-		if err != nil { // another version of gatesync may run there when the peer is back
-			l.push.noteCapabilities(l.key.peer, capabilities{})
-		}
 		s.cancel(err)
 		receiving.Wait()
 		s.dog.stop()
@@ -208,11 +208,8 @@ func (s *session) serve() (err error) {
 	return err
 }
 
-// room returns how much content the next message may have. An older peer confirms nothing, so it has no window.
+// room returns how much content the next message may have.
 func (s *session) room() int {
-	if !s.lane.push.capabilitiesOf(s.lane.key.peer).confirms {
-		return maxPiece
-	}
 	return s.cut.contentFor(s.window.room())
 }
 
@@ -244,19 +241,15 @@ func (s *session) send(b *batch) error {
 	}
 	if s.lane.key.class == eager {
 		queue := make([]blobInfo, len(b.refs))
-		saved := len(b.bases) > 0 && s.lane.push.capabilitiesOf(s.lane.key.peer).deltas
 		for i, ref := range b.refs {
-			queue[i].BlobRef = ref
-			if saved {
-				queue[i].base = b.bases[ref.Digest]
-			}
+			queue[i] = blobInfo{BlobRef: ref, base: b.bases[ref.Digest]}
 		}
 		m.Offer.Eager = true
 		m.Pieces, m.Packed = s.fill(&queue, maxPiece)
 		s.lane.push.limiter.passed(wireSize(m.Pieces, m.Packed))
 		m.End = b.id
 		s.mu.Lock()
-		b.allSent, b.mayBeWasted = true, saved
+		b.allSent, b.mayBeWasted = true, len(b.bases) > 0
 		s.mu.Unlock()
 	}
 	return s.write(m)
@@ -292,26 +285,20 @@ func (s *session) sendPieces(b *batch, room int) error {
 	if err := s.lane.push.limiter.wait(s.ctx, wireSize(m.GetPieces(), m.GetPacked()), s.keepAlive); err != nil {
 		return err
 	}
-	if s.lane.push.capabilitiesOf(s.lane.key.peer).confirms {
-		m.Sequence = s.window.sent(wireSize(m.GetPieces(), m.GetPacked()))
-	}
+	m.Sequence = s.window.sent(wireSize(m.GetPieces(), m.GetPacked()))
 	return s.write(m)
 }
 
-// keepAlive tells the peer that pieces wait for the rate limit. A peer that accepts no
-// deltas is an old version that does not know this message, and may give the batch up.
+// keepAlive tells the peer that pieces wait for the rate limit.
 func (s *session) keepAlive() {
 	s.dog.progress(true)
-	if s.lane.push.capabilitiesOf(s.lane.key.peer).deltas {
-		_ = s.stream.Send(&pb.PushRequest{}) // the next Send returns the error
-	}
+	_ = s.stream.Send(&pb.PushRequest{}) // the next Send returns the error
 }
 
 // fill takes blobs from the queue until a message is full.
 func (s *session) fill(queue *[]blobInfo, limit int) (pieces []*pb.Piece, packed []byte) {
 	push, peer := s.lane.push, s.lane.key.peer
-	takes := push.capabilitiesOf(peer)
-	s.cut.packs, s.cut.compressed = takes.packed, push.compressedFor(peer, takes.compressed && s.lane.key.class != eager)
+	s.cut.packs, s.cut.compressed = true, push.compressedFor(peer, s.takesCompressed.Load() && s.lane.key.class != eager)
 	return s.cut.fill(queue, limit)
 }
 
@@ -355,9 +342,7 @@ func (s *session) handle(r *pb.PushResponse) error {
 		s.window.confirm(r.GetArrived())
 		return nil
 	}
-	s.lane.push.noteCapabilities(s.lane.key.peer, capabilities{
-		deltas: r.GetDeltas(), packed: r.GetUnpacks(), confirms: r.GetConfirms(), compressed: r.GetTakesCompressed(),
-	})
+	s.takesCompressed.Store(r.GetTakesCompressed())
 	if r.GetOf() == nil {
 		return nil // the peer is still working
 	}

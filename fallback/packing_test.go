@@ -25,30 +25,21 @@ func texts(n, size int) [][]byte {
 	return out
 }
 
-// Text is sent compressed to peers that can unpack it, and uncompressed to the others.
 func TestTextIsPacked(t *testing.T) {
 	for name, size := range deltaSizes {
 		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			a, b := net.node("n-a"), net.node("n-b")
-			s := newMemStore("s-old")
-			old := NewPush("n-old", s, net, nil)
-			defer old.Close()
-			net.serve("n-old", oldPeer{&server{push: old}, t})
-			learnCapabilities(t, a, "n-b", "n-old")
 			all3 := texts(3, size)
 			refs := a.store.addAll(all3)
 			whole := refs[0].Size + refs[1].Size + refs[2].Size
-			for peer, limits := range map[string]struct{ least, most int64 }{"n-b": {1, whole / 5}, "n-old": {whole, whole}} {
-				before := a.Stats().Sent.Wire
-				if _, err := a.Spread(testContext(t), refs, nil, nodes(peer), all(2)); err != nil {
-					t.Fatal(err)
-				}
-				if sent := a.Stats().Sent.Wire - before; sent < limits.least || sent > limits.most {
-					t.Errorf("%s was sent %d bytes for %d", peer, sent, whole)
-				}
+			if _, err := a.Spread(testContext(t), refs, nil, nodes("n-b"), all(2)); err != nil {
+				t.Fatal(err)
 			}
-			if !b.store.holds(refs) || !s.holds(refs) || b.Stats().Received.Wire > whole/5+10 {
+			if sent := a.Stats().Sent.Wire; sent < 1 || sent > whole/5 {
+				t.Errorf("%d bytes were sent for %d", sent, whole)
+			}
+			if !b.store.holds(refs) || b.Stats().Received.Wire > whole/5+10 {
 				t.Errorf("received: %+v", b.Stats().Received)
 			}
 			c := net.node("n-c")

@@ -93,17 +93,12 @@ type Push struct {
 	cancel context.CancelFunc
 	tasks  tasks.Group
 
-	mu           sync.Mutex // guards the fields below
-	lanes        map[laneKey]*lane
-	transfers    map[cluster.NodeID]int // running ones, per node
-	openStreams  map[callKey]int        // that peers have opened to this node
-	capabilities map[cluster.NodeID]capabilities
-	speeds       map[cluster.NodeID]*speed
+	mu          sync.Mutex // guards the fields below
+	lanes       map[laneKey]*lane
+	transfers   map[cluster.NodeID]int // running ones, per node
+	openStreams map[callKey]int        // that peers have opened to this node
+	speeds      map[cluster.NodeID]*speed
 }
-
-// capabilities are the forms of content that a peer accepts beside whole blobs. The oldest versions
-// accept none.
-type capabilities struct{ deltas, packed, confirms, compressed bool }
 
 // Limit bounds the content that this node sends to all others together, in bytes a
 // second. 0 means no limit. Small batches do not wait, but they count.
@@ -114,7 +109,7 @@ func (p *Push) Limit(perSecond int64) { p.limiter.set(perSecond) }
 func NewPush(self cluster.NodeID, store Store, peers Peers, logger *slog.Logger) *Push {
 	p := &Push{
 		self: self, store: store, peers: peers, logger: cmp.Or(logger, slog.New(slog.DiscardHandler)), limits: defaultLimits(),
-		limiter: newSendLimiter(0), deltas: newDeltaCache(store), capabilities: map[cluster.NodeID]capabilities{},
+		limiter: newSendLimiter(0), deltas: newDeltaCache(store),
 		lanes: map[laneKey]*lane{}, transfers: map[cluster.NodeID]int{}, openStreams: map[callKey]int{}, speeds: map[cluster.NodeID]*speed{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -144,19 +139,6 @@ func (p *Push) Close() error {
 
 // open is Store.Open for callers that only read from start to end.
 func (p *Push) open(d manifest.Digest) (io.ReadCloser, error) { return p.store.Open(d) }
-
-// noteCapabilities records the capabilities that a peer has announced.
-func (p *Push) noteCapabilities(peer cluster.NodeID, d capabilities) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.capabilities[peer] = d
-}
-
-func (p *Push) capabilitiesOf(peer cluster.NodeID) capabilities {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.capabilities[peer]
-}
 
 // countWasted counts a blob that arrived in a form that was of no use, and has to be
 // sent whole.

@@ -65,9 +65,9 @@ func TestForcedCommandReadsThePath(t *testing.T) {
 }
 
 //test:large upgrades
-func TestForcedCommandReadsThePathOfOlderSenders(t *testing.T) {
+func TestForcedCommandReadsThePathOfTheLastRelease(t *testing.T) {
 	b := newKeyBed(t, "", "")
-	released := releases()[lastPushOnly+1].build(t)
+	released := releasedProgram(t)
 	b.try(released, 0, "", "rsync -a --delete s/ gw:"+b.tree+"/r")
 	b.try(released, 0, "", "push --from s gw:p")
 	b.try(released, 0, "", "push --bring-program --from s gw:q")

@@ -96,21 +96,12 @@ func TestPairDiskSoak(t *testing.T) {
 	}
 }
 
-// One machine of a pair runs a release. The pair survives each loss of a disk that the release survives.
+// One machine of a pair runs the last release. The pair survives each loss of a disk that the release survives.
 //
 //test:large upgrades
 func TestMixedPairLosesADisk(t *testing.T) {
 	t.Parallel()
-	for _, r := range releases()[firstWithPairs:] {
-		t.Run(r.commit[:8], func(t *testing.T) {
-			t.Parallel()
-			mixedPairLosesADisk(t, r)
-		})
-	}
-}
-
-func mixedPairLosesADisk(t *testing.T, r release) {
-	released := r.build(t)
+	released := releasedProgram(t)
 	roles := []string{"voter", "non-voter"}
 	for old, oldRole := range roles {
 		for lost, lostRole := range roles {
@@ -121,7 +112,7 @@ func mixedPairLosesADisk(t *testing.T, r release) {
 					c.place = func(n *node) { n.bin = released }
 					p := newDiskPair(c)
 					upgraded, n := c.nodes[1-old], c.nodes[lost]
-					upgraded.waitFormat(r.format, r.format)
+					upgraded.waitFormat(lastReleaseFormat, lastReleaseFormat)
 					upgraded.kill()
 					upgraded.bin = ""
 					upgraded.start()

@@ -10,55 +10,37 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/members/logformat"
 )
 
 // newestFormat is the newest format of the log that the program under test understands.
-const newestFormat = 9
+const newestFormat = logformat.Max
 
-// release is a version that operators have. New versions must open its data and work with its
-// members.
-type release struct {
-	commit string
-	format uint32 // the newest format of the log that it understands
-}
+// The last release is the only earlier program that works with this one. testdata/releases has what the others stored.
+const (
+	lastRelease       = "1.5.0"
+	lastReleaseCommit = "8e728c14f2023595776014118c5302414034283b"
+	lastReleaseFormat = 9
+)
 
-// releases returns all releases, the oldest first.
-func releases() []release {
-	return []release{
-		{"92bece8b9ab9bc4e0dc139fcd805a7f6a7cac52b", 2},
-		{"67e5da0caaa46e1c39a00c064fe0d926fa20147d", 4},
-		{"390fb1e5da5abdcb4c981b1c51362b80ced2c296", 6},
-		{"5d4a65de4419274e785702ae228c4418a4b74014", 7},
-		{"d6a463f43c2c3244ef0a07fc9ba4ee9abbd0afd7", 8},
-		{"9695d99d41cb675965d61a26aed984206a85a8a8", 8},
-		{"700aa5aea3e716c3a0ba25cadc9489709673b8f3", 8},
-		{"c156743f3c3f176e36300e3ca6b2736ca3ad139e", 8},
-		{"bd4e6223b677e05b70a97b563c2e9e73e9e40768", 9},
-		{"8e728c14f2023595776014118c5302414034283b", 9},
-	}
-}
+// releasedProgram returns the program of the last release.
+func releasedProgram(t *testing.T) string { return releaseNamed(t, lastRelease) }
 
-// lastPushOnly is the index of the last release in which `gatesync rsync` was a push.
-// The later releases have a protocol and records for copies.
-const lastPushOnly = 2
-
-// firstWithPairs is the index of the first release in which a pair survives the loss of a disk.
-const firstWithPairs = 3
-
-// build returns the program of the release. It is compiled once, and kept in the user's cache directory.
-func (r release) build(t *testing.T) string {
+// releaseNamed returns the program of the last release with another version number. It is compiled once, and kept in
+// the user's cache directory.
+func releaseNamed(t *testing.T, version string) string {
 	t.Helper()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
-			t.Fatalf("the program of release %.8s: %v", r.commit, err)
+			t.Fatalf("the program of release %s: %v", version, err)
 		}
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return r.compile(t)
+		return compileRelease(t, version)
 	}
-	dir := filepath.Join(cache, "gatesync-tests", "release-"+r.commit)
+	dir := filepath.Join(cache, "gatesync-tests", "release-"+lastReleaseCommit+"-"+version)
 	must(os.MkdirAll(dir, 0o755))
 	end, err := atomicfile.Lock(t.Context(), dir, func() {})
 	defer end()
@@ -66,7 +48,7 @@ func (r release) build(t *testing.T) string {
 
 	kept := filepath.Join(dir, "gatesync")
 	if _, err := os.Stat(kept); err != nil {
-		program, err := os.ReadFile(r.compile(t))
+		program, err := os.ReadFile(compileRelease(t, version))
 		must(err)
 		must(atomicfile.Replace(kept, program, 0o755, nil))
 	}
@@ -78,59 +60,48 @@ func (r release) build(t *testing.T) string {
 	return bin
 }
 
-// compile builds the program of the release from the history.
-func (r release) compile(t *testing.T) string {
+// releaseSource unpacks the source of the last release from the history.
+func releaseSource(t *testing.T) string {
 	t.Helper()
-	if err := exec.Command("git", "-C", "..", "cat-file", "-e", r.commit+"^{commit}").Run(); err != nil {
-		t.Skipf("needs git and the whole history, with commit %.8s", r.commit)
+	if err := exec.Command("git", "-C", "..", "cat-file", "-e", lastReleaseCommit+"^{commit}").Run(); err != nil {
+		t.Skipf("needs git and the whole history, with commit %.8s", lastReleaseCommit)
 	}
 	dir := tempDir(t)
-	archive, bin := filepath.Join(dir, "src.tar"), filepath.Join(dir, "gatesync")
-	for _, line := range [][]string{
-		{"git", "-C", "..", "archive", "-o", archive, r.commit},
-		{"tar", "-xf", archive, "-C", dir},
-		{"go", "build", "-C", dir, "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", bin, "./cmd/gatesync"},
-	} {
-		cmd := exec.Command(line[0], line[1:]...)
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("building the release: %v: %v\n%s", line, err, out)
-		}
-	}
+	archive := filepath.Join(dir, "src.tar")
+	mustBuild(t, "git", "-C", "..", "archive", "-o", archive, lastReleaseCommit)
+	mustBuild(t, "tar", "-xf", archive, "-C", dir)
+	return dir
+}
+
+func compileRelease(t *testing.T, version string) string {
+	t.Helper()
+	dir := releaseSource(t)
+	bin := filepath.Join(dir, "gatesync")
+	mustBuild(t, "go", "build", "-C", dir, "-trimpath", "-buildvcs=false", "-ldflags=-s -w -X main.version="+version, "-o", bin, "./cmd/gatesync")
 	return bin
 }
 
-// A cluster, its targets and a backup were made with a release. The cluster is upgraded node by
+func mustBuild(t *testing.T, line ...string) {
+	t.Helper()
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%q: %v\n%s", line, err, out)
+	}
+}
+
+// A cluster, its targets and a backup were made with the last release. The cluster is upgraded node by
 // node while all gateways write. It keeps its files, its history and its targets, and the backup
 // can be restored. Until the format of the log moves, every node can go back to the release.
 //
 //test:medium
 func TestPromise_Available_UpgradeFromTheRelease(t *testing.T) {
 	t.Parallel()
-	all := releases()
-	upgradeFrom(t, all[len(all)-1])
-}
-
-// An upgrade may skip releases.
-//
-//test:large upgrades
-func TestPromise_Available_UpgradeFromEarlierReleases(t *testing.T) {
-	t.Parallel()
-	all := releases()
-	for _, r := range all[:len(all)-1] {
-		t.Run(r.commit[:8], func(t *testing.T) {
-			t.Parallel()
-			upgradeFrom(t, r)
-		})
-	}
-}
-
-func upgradeFrom(t *testing.T, r release) {
 	const (
 		overSSH = "ssh://gw8.invalid/conf"
 		noSSH   = "GATESYNC_SSH=false" // only the lists of ssh targets matter here
 	)
-	released := r.build(t)
+	released := releasedProgram(t)
 	c := emptyCluster(t)
 	c.place = func(n *node) { n.bin, n.vars = released, []string{noSSH} }
 	c.boot(3)
@@ -183,27 +154,16 @@ func upgradeFrom(t *testing.T, r release) {
 	c.spreads(joiner, "from-a-new-member")
 	c.spreads(old[0], "from-an-old-member")
 	publishBesideOldMembers(t, c, leader)
-	if r.format < newestFormat {
-		leader.waitFormat(r.format, newestFormat, old[0].name, old[1].name)
-	} else {
-		leader.waitFormat(newestFormat, newestFormat)
-	}
-	if r.format < 4 {
-		newCommandsBesideOldMembers(t, c, leader, old)
-		noRolloutsBesideOldMembers(t, c, leader, old)
-	}
+	commandsAcrossVersions(t, leader, old[0], released)
+	leader.waitFormat(lastReleaseFormat, newestFormat, old[0].name, old[1].name)
 	addOverSSH(joiner)
-	l.settle(c)
 	restoresWithTheRelease(t, leader, released)
 	for _, n := range []*node{leader, joiner} {
-		if r.format >= 5 {
-			waitUnmarked(t, n.tree)
-		} else if !hasMarkerDir(n.tree) {
-			t.Errorf("%s has no marker, which the release needs", n.name)
-		}
+		waitUnmarked(t, n.tree)
 		goesBack(t, c, n, released)
 		upgraded(n)
 	}
+	l.settle(c)
 	target.tls.stop()
 	target.tls = target.listenOn(target.tls.addr, "--tree", "server="+target.dst)
 	c.spreads(first, "to-a-new-target")
@@ -235,9 +195,6 @@ func upgradeFrom(t *testing.T, r release) {
 	c.spreads(first, "to-an-unmarked-target")
 	target.equal(first)
 	waitUnmarked(t, target.dst)
-	if r.format == newestFormat { // the way back stays open after the last node is upgraded
-		goesBack(t, c, first, released)
-	}
 
 	t.Run("an old revision", func(t *testing.T) {
 		to := filepath.Join(tempDir(t), "before")
@@ -307,30 +264,6 @@ func restoresWithTheRelease(t *testing.T, upgraded *node, released string) {
 	n.term()
 }
 
-// noRolloutsBesideOldMembers: with the setting, all nodes take a change at once. The commands name
-// the members that have to be upgraded.
-func noRolloutsBesideOldMembers(t *testing.T, c *cluster, upgraded *node, old []*node) {
-	t.Helper()
-	from := filepath.Join(c.dir, "published")
-	write(t, from, "rolled.xml", "new\n")
-	a := upgraded.ask("publish", "--from", from, "--rollout", "canary=1", ".")
-	if a.code != 1 || !strings.Contains(a.stderr, "no rollouts until these members are upgraded: ") ||
-		!strings.Contains(a.stderr, old[0].name) {
-		t.Errorf("publish --rollout: %+v", a)
-	}
-	upgraded.settings("    preset:", "    rollout: {health_for: 1h}\n    preset:")
-	upgraded.term()
-	upgraded.start()
-	c.spreads(upgraded, "not-step-by-step")
-	if s := upgraded.mustWithLeader("status"); !strings.Contains(s, "its rollout has no effect") {
-		t.Errorf("the status does not say that the setting has no effect:\n%s", s)
-	}
-	upgraded.settings("    rollout: {health_for: 1h}\n", "")
-	upgraded.term()
-	upgraded.start()
-	c.waitVoters(3)
-}
-
 // publishBesideOldMembers checks that `publish` and `rollback` also wait for members of the release.
 func publishBesideOldMembers(t *testing.T, c *cluster, upgraded *node) {
 	t.Helper()
@@ -351,20 +284,17 @@ func publishBesideOldMembers(t *testing.T, c *cluster, upgraded *node) {
 	}
 }
 
-// newCommandsBesideOldMembers runs commands that the first release does not have. They say what has
-// to be upgraded or restarted.
-func newCommandsBesideOldMembers(t *testing.T, c *cluster, upgraded *node, old []*node) {
+// commandsAcrossVersions checks that the commands of each version work with the daemon of the other, as between the
+// installation of a package and the restart.
+func commandsAcrossVersions(t *testing.T, upgraded, old *node, released string) {
 	t.Helper()
-	from := filepath.Join(c.dir, "new-commands")
-	if a := upgraded.ask("why", "published/a.xml"); !strings.Contains(a.stdout,
-		old[0].name+": the node cannot answer, because its version") {
-		t.Errorf("why: %+v", a)
+	upgraded.bin, old.bin = released, ""
+	defer func() { upgraded.bin, old.bin = "", released }()
+
+	for _, n := range []*node{upgraded, old} {
+		n.waits()
+		n.must("rules")
+		n.must("config")
+		n.must("log")
 	}
-	was := old[0].bin
-	old[0].bin = "" // the package is new, and the daemon was not restarted
-	a := old[0].ask("publish", "--from", from, ".")
-	if a.code != 1 || !strings.Contains(a.stderr, "runs an older version, which cannot do this: restart it") {
-		t.Errorf("publish through an old daemon: %+v", a)
-	}
-	old[0].bin = was
 }

@@ -27,12 +27,7 @@ umount d/s; copy --fresh-root s; copy s`, gatesync)
 func TestRsyncContinuesWithTheRecordsOfTheRelease(t *testing.T) {
 	t.Parallel()
 	needRoot(t, "util-linux:unshare")
-	for _, r := range releases()[lastPushOnly:] {
-		t.Run(r.commit[:8], func(t *testing.T) { rsyncContinuesAfter(t, r.build(t)) })
-	}
-}
-
-func rsyncContinuesAfter(t *testing.T, released string) {
+	released := releasedProgram(t)
 	for i, operands := range []string{"s/ m/s", "s m"} {
 		b := newRsyncBed(t, false).in(t, strconv.Itoa(i), func(string) {})
 		files(t, b.src, map[string]string{"s/a": "a", "s/b": "b"})

@@ -120,30 +120,16 @@ func TestRsyncPathsStayTextInEveryShell(t *testing.T) {
 	}
 }
 
-// An old release accepts only pushes, also as a forced command.
-//
-//test:large upgrades
-func TestRsyncToAHostThatAcceptsOnlyPushes(t *testing.T) {
+// A rule of sudo that allows only the command of a push gets no push in place of a copy.
+func TestRsyncNamesTheCommandThatSudoMustAllow(t *testing.T) {
 	t.Parallel()
-	released := releases()[lastPushOnly].build(t)
-	for _, forced := range []bool{false, true} {
-		b := newRsyncBed(t, false).in(t, "case", func(dir string) { files(t, dir, map[string]string{"d/a": "old", "d/gone": "x"}) })
-		files(t, b.src, map[string]string{"a": "a", "sub/b": "b", "c.bak": "c"})
-		b.throughShell(`exec sh -c "${!#}"`)
-		b.binary = released
-		line := []string{"-azi", "--delete", "--exclude=*.bak", "./", "d"}
-		want := b.run(append([]string{released, "rsync", "--rsync-path=" + released}, b.into(b.theirs, line)...)...)
-		if forced {
-			b.throughShell("exec " + released + " receive --stdio --tree tree=" + b.ours + "/d")
-		}
-		b.expect(2, "--update", "-a", "--update", "./", "d")
-		b.expect(2, "wildcard", "-a", "./", "d*")
-		if got := b.expect(0, "conflicts", line...); got.stdout != want.stdout || b.listing(b.ours) != b.listing(b.theirs) {
-			t.Errorf("%+v leaves\n%s\nand the release %+v\n%s", got, b.listing(b.ours), want, b.listing(b.theirs))
-		}
-		b.expect(0, "follow no link", "-a", "./", "d/sub/..")
-		b.pull = true
-		b.expect(2, "remote source", "-a", "sub", "d")
+	b := newRsyncBed(t, false).in(t, "case", func(string) {})
+	write(t, b.src, "a", "a")
+	b.throughShell(`case "${!#}" in *--copy*) echo "sudo: not allowed" >&2; exit 1;; esac; exec sh -c "${!#}"`)
+
+	b.expect(12, "must allow `gatesync receive --stdio --copy`", "-a", "./", "d")
+	if content(b.ours, "d/a") != "" {
+		t.Error("the file was pushed")
 	}
 }
 
@@ -153,27 +139,25 @@ func TestRsyncToAHostThatAcceptsOnlyPushes(t *testing.T) {
 //test:large upgrades
 func TestRsyncBetweenVersions(t *testing.T) {
 	t.Parallel()
-	for _, r := range releases()[lastPushOnly+1:] {
-		released := r.build(t)
-		for _, pull := range []bool{false, true} {
-			b := newRsyncBed(t, false).in(t, "case", func(string) {})
-			b.throughShell(`exec sh -c "${!#}"`)
-			b.pull = pull
-			for i, hosts := range []struct{ here, there string }{
-				{released, released}, {gatesync, released}, {released, gatesync}, {gatesync, released},
-			} {
-				b.must(os.RemoveAll(b.src + "/s"))
-				text := strings.Repeat("a line\n", 50_000+i)
-				files(t, b.src, map[string]string{"s/changed": text, "s/edited": "original", "s/sub/" + strconv.Itoa(i): "new"})
-				b.must(os.Symlink("/outward", b.src+"/s/link")) // a push would leave it out
-				line := []string{hosts.here, "rsync", "--rsync-path=" + hosts.there}
-				a := b.run(append(line, b.into(b.ours, []string{"-az", "--delete", "s/", "d"})...)...)
-				if a.code != 0 || i > 0 && !strings.Contains(a.stderr, "saved as copies (1)") {
-					t.Fatalf("release %.8s, pull %t, copy %d: %+v", r.commit, pull, i, a)
-				}
-				b.must(sameFiles(b.src+"/s", b.ours+"/d"))
-				write(t, b.ours, "d/edited", "edit "+strconv.Itoa(i))
+	released := releasedProgram(t)
+	for _, pull := range []bool{false, true} {
+		b := newRsyncBed(t, false).in(t, "case", func(string) {})
+		b.throughShell(`exec sh -c "${!#}"`)
+		b.pull = pull
+		for i, hosts := range []struct{ here, there string }{
+			{released, released}, {gatesync, released}, {released, gatesync}, {gatesync, released},
+		} {
+			b.must(os.RemoveAll(b.src + "/s"))
+			text := strings.Repeat("a line\n", 50_000+i)
+			files(t, b.src, map[string]string{"s/changed": text, "s/edited": "original", "s/sub/" + strconv.Itoa(i): "new"})
+			b.must(os.Symlink("/outward", b.src+"/s/link")) // a push would leave it out
+			line := []string{hosts.here, "rsync", "--rsync-path=" + hosts.there}
+			a := b.run(append(line, b.into(b.ours, []string{"-az", "--delete", "s/", "d"})...)...)
+			if a.code != 0 || i > 0 && !strings.Contains(a.stderr, "saved as copies (1)") {
+				t.Fatalf("pull %t, copy %d: %+v", pull, i, a)
 			}
+			b.must(sameFiles(b.src+"/s", b.ours+"/d"))
+			write(t, b.ours, "d/edited", "edit "+strconv.Itoa(i))
 		}
 	}
 }
@@ -250,7 +234,7 @@ func TestRemoteShellIsUsedAsRsyncUsesIt(t *testing.T) {
 	}
 	b.host, b.ssh = "me@box:", b.ssh+"-exec"
 	writeScript(t, b.ssh, "#!/bin/sh\n"+`test "$1 $2 $3" = "-l me box" && shift 3 && exec "$@"`)
-	for _, b.binary = range []string{gatesync, "env " + releases()[lastPushOnly+1].build(t)} {
+	for _, b.binary = range []string{gatesync, "env " + releasedProgram(t)} {
 		b.expect(0, "", "-aI", "--timeout=0", "./", "a 'b")
 		b.must(sameFiles(b.src, b.ours+"/a 'b"))
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -62,7 +61,7 @@ func (n *replication) recordGateways(ctx context.Context) error {
 }
 
 func (n *replication) recordGateway(ctx context.Context, tree, kind string) error {
-	if _, open := trees.Find(n.trees.All(), tree); !open || !n.members.LogRead() || n.log.Format() < machine.UnattendedFormat {
+	if _, open := trees.Find(n.trees.All(), tree); !open || !n.members.LogRead() {
 		return errors.New("the tree cannot have rules yet")
 	}
 	present := rules.Find(n.log.Rules().GetTrees(), tree)

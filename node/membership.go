@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/node/api"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -50,7 +49,7 @@ func (n *membership) open() {
 		Superseded: n.lineage.Superseded,
 	}
 	n.voterControl = &leader.VoterControl{
-		Self: n.file.Node, Group: fulllog.Require(n.clusterLog()), Peers: n.peers, Now: time.Now, Logger: n.logger,
+		Self: n.file.Node, Group: n.clusterLog(), Peers: n.peers, Now: time.Now, Logger: n.logger,
 		Policy: n.settings.votes, Seeds: n.cfg.Seeds, Departing: n.leaving.Departing,
 	}
 	n.renewer = n.newRenewer()

@@ -14,7 +14,6 @@ import (
 	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // reload reads the settings and the certificates of an own PKI again, for SIGHUP and for `gatesync config`.
@@ -76,9 +75,7 @@ func (n *storage) clusterTrees() (all []status.ClusterTree) {
 	for _, t := range n.log.Trees() {
 		r := lists.OfTree(common, t.Name)
 		tree := status.ClusterTree{Name: t.Name, Preset: r.GetPreset(), Ignore: r.GetIgnore()}
-		if n.log.Format() >= machine.UntrackFormat { // until then a node may go back to a version without these settings
-			tree.Gateway = n.gatewayOf(t.Name)
-		}
+		tree.Gateway = n.gatewayOf(t.Name)
 		if rules.Of(n.log.Rules(), t.Name).Value(rules.Preset) != "" { // a copy would win over later changes
 			tree.Preset = ""
 		}

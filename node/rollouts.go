@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 
 	"github.com/gatesync/gatesync/node/leader"
@@ -13,7 +12,7 @@ import (
 
 func (n *replication) rollouts() *leader.RolloutControl {
 	return &leader.RolloutControl{
-		Self: n.file.Node, Log: fulllog.Require(n.log), Gateways: n.gateways(), Logger: n.logger, Now: time.Now,
+		Self: n.file.Node, Log: n.log, Gateways: n.gateways(), Logger: n.logger, Now: time.Now,
 		Has: n.blobs.Has, Fetch: n.carrier.Fetch, Spread: n.carrier.Spread,
 	}
 }

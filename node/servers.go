@@ -11,7 +11,6 @@ import (
 
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/internal/members/remote"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/internal/report/notify"
@@ -171,7 +170,7 @@ func (n *servers) registerCluster() {
 	pb.RegisterMemberRulesServer(n.server.GRPC(), n.rulesService())
 	pb.RegisterFeedServer(n.server.GRPC(), n.feeding)
 	join := api.JoinConfig{
-		Log: fulllog.Require(n.log), Ready: n.knowsTrees, TrustedCAs: n.identity.CAPEM,
+		Log: n.log, Ready: n.knowsTrees, TrustedCAs: n.identity.CAPEM,
 		Signer: n.signer(), Addresses: n.book.Members, Now: time.Now,
 		Logger: n.logger, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax },
 		Rules: n.joinerRules, ClusterRules: n.log.Rules,
@@ -203,7 +202,7 @@ func (n *servers) localService() pb.LocalServer {
 
 func (n *servers) localConfig() api.LocalConfig {
 	return api.LocalConfig{
-		Started: n.started, StartRevision: n.startRevision, Log: fulllog.Require(n.log),
+		Started: n.started, StartRevision: n.startRevision, Log: n.log,
 		Self: n.file.Node, Name: n.file.Name, Version: n.opts.Version, Dial: n.server, Peers: n.peers, Trees: n.trees,
 		Blobs: n.blobs, Carrier: n.carrier, Identity: n.identity, SSHTargets: n.sshTargets, Proposals: n.counted,
 		WaitApplied: n.report.WaitApplied, Lacking: n.keeper.Lacking, KnowsCommitted: n.report.KnowsCommitted, Traffic: n.report.Traffic,

@@ -152,7 +152,6 @@ func (n *storage) start(s *stages) {
 	s.run("log's disk", time.Second, n.log.Failed)
 	s.run("members", time.Second, func(ctx context.Context) error { return n.members.Run(ctx, n.server, n.instances) }).flushes()
 	s.run("formats", time.Second, n.format.Run)
-	s.run("compression", time.Second, func(ctx context.Context) error { return n.blobs.CompressLater(ctx, n.log) })
 	if n.opts.Host.OwnsRuntime() && !n.opts.Visit { // see Visit
 		s.run("memory", time.Second, n.memory.run)
 	}

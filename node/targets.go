@@ -13,10 +13,8 @@ import (
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/edits/rules"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // newUpkeep returns the part that pushes to the targets that the log assigns to this node.
@@ -26,9 +24,9 @@ func (n *replication) newUpkeep() *target.Upkeep {
 		ssh = strings.Fields(n.cfg.SSH)
 	}
 	return target.NewUpkeep(target.UpkeepConfig{
-		Self: n.file.Node, Cluster: n.file.Cluster, Version: n.opts.Version, Log: fulllog.Require(releasedLog{n.log}),
-		Read:     func() bool { return n.members.LogRead() && n.sshTargets.SettledAt(n.log.Format(), n.log.Targets) },
-		Unmarked: func() bool { return n.log.Format() >= machine.UnattendedFormat },
+		Self: n.file.Node, Cluster: n.file.Cluster, Version: n.opts.Version, Log: releasedLog{n.log},
+		Read:     func() bool { return n.members.LogRead() && n.sshTargets.Settled(n.log.Targets) },
+		Unmarked: func() bool { return true },
 		AllowSSH: n.sshTargets.Allows,
 		Open:     n.openOrFetch, Old: func(d manifest.Digest) (io.ReadCloser, error) { return n.blobs.Open(d) },
 		Rules: n.treeRules,

@@ -13,7 +13,6 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 const (
@@ -51,7 +50,7 @@ func (n *replication) untrackIgnored(ctx context.Context) error {
 // It waits for the end of a rollout, because a revert would bring the paths back.
 func (n *replication) untrackTree(ctx context.Context, set *pb.RuleSet, done map[string]untrackPass) error {
 	tree, common := set.GetTree(), rules.FromProto(set.GetRules())
-	if n.log.Format() < machine.UntrackFormat || !n.members.LogRead() || common[rules.Preset] == nil && common[rules.Ignore] == nil {
+	if !n.members.LogRead() || common[rules.Preset] == nil && common[rules.Ignore] == nil {
 		return nil
 	}
 	members := n.memberRules(tree)

@@ -84,16 +84,6 @@ func Busy(ctx context.Context, timeout time.Duration) { set(ctx, time.Now(), tim
 // Idle records that the loop in ctx waits for work. An idle loop is never stuck.
 func Idle(ctx context.Context) { set(ctx, time.Time{}, 0) }
 
-// Works is the former name of Busy.
-//
-// Deprecated: Use Busy.
-func Works(ctx context.Context, timeout time.Duration) { Busy(ctx, timeout) }
-
-// Rests is the former name of Idle.
-//
-// Deprecated: Use Idle.
-func Rests(ctx context.Context) { Idle(ctx) }
-
 func set(ctx context.Context, since time.Time, timeout time.Duration) {
 	if l, ok := ctx.Value(key{}).(*loopState); ok {
 		l.board.mu.Lock()

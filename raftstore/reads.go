@@ -33,10 +33,6 @@ type machineReads interface {
 	Locks() []*pb.Lock
 	Rules() *pb.ClusterRules
 	RuleChanges() []*pb.RuleChange
-	RevocationKnown() bool
-	SharesKnown() bool
-	TargetsKnown() bool
-	RolloutsKnown() bool
 	TakenBack(tree string) (last manifest.Commit, later int)
 	TookBack(tree string, after manifest.Revision) bool
 	Targets() []cluster.Target // each with its pusher

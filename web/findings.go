@@ -2,11 +2,8 @@ package web
 
 import (
 	"context"
-	"slices"
 
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
-	"github.com/gatesync/gatesync/node/status"
 )
 
 // findingKind has the labels of one series.
@@ -25,23 +22,9 @@ func findingsOf(source Source) map[findingKind]int {
 	counts := map[findingKind]int{}
 	s := node.Diagnosed(context.Background())
 	for _, f := range s.Findings {
-		if !diagnosis.IsSecondHand(f) || countsFor(s, f) {
+		if !diagnosis.IsSecondHand(f) {
 			counts[findingKind{f.Code, f.Severity}]++
 		}
 	}
 	return counts
-}
-
-// countsFor reports whether this node counts a finding for an older member, which cannot. The first newer member by name does.
-func countsFor(s status.Status, f status.Finding) bool {
-	isOlder := func(m status.MemberStatus) bool { return oldernode.LacksFindingsMetric(m.Version) }
-	goesFirst := func(m status.MemberStatus) bool { return m.Alive && !isOlder(m) && m.Name < s.Node.Name }
-
-	i := slices.IndexFunc(s.Members, func(m status.MemberStatus) bool { return m.Name == f.Member })
-	if i < 0 || !isOlder(s.Members[i]) {
-		return false
-	}
-
-	hasOwnAlert := f.Code == diagnosis.MemberTree && len(s.Members[i].FailedTrees) > 0
-	return !hasOwnAlert && !slices.ContainsFunc(s.Members, goesFirst)
 }

@@ -48,30 +48,6 @@ func TestFindingsAreCountedWhereTheyArise(t *testing.T) {
 	}
 }
 
-func TestOneNodeCountsForAnOlderMember(t *testing.T) {
-	refused := status.Finding{Code: diagnosis.MemberTree, Severity: diagnosis.Problem, Member: "gw3"}
-	older := status.MemberStatus{Name: "gw3", Version: "1.1.0", Alive: true}
-	newer := status.MemberStatus{Name: "gw3", Version: "1.10.0", Alive: true}
-	failed := status.MemberStatus{Name: "gw3", Version: "1.1.0", Alive: true, FailedTrees: []string{"server"}}
-
-	for name, c := range map[string]struct {
-		first, subject status.MemberStatus
-		want           bool
-	}{
-		"the first node is older":  {status.MemberStatus{Version: "1.0.0", Alive: true}, older, true},
-		"the first node is down":   {status.MemberStatus{Version: "1.2.0"}, older, true},
-		"the first node counts":    {status.MemberStatus{Version: "1.2.0", Alive: true}, older, false},
-		"the member counts":        {status.MemberStatus{}, newer, false},
-		"the member has its alert": {status.MemberStatus{}, failed, false},
-	} {
-		c.first.Name = "gw1"
-		s := status.Status{Node: status.NodeStatus{Name: "gw2"}, Members: []status.MemberStatus{c.first, c.subject}}
-		if got := countsFor(s, refused); got != c.want {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
-		}
-	}
-}
-
 // hangingNode has a tree that does not answer, so each question about it takes its whole timeout.
 type hangingNode struct {
 	Source

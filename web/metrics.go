@@ -30,7 +30,7 @@ func metrics() []metric {
 			func(s State) float64 { return truth(s.Ready) }),
 		{"gatesync_findings", []string{"code", "severity"},
 			"Findings of this node, without those that only repeat another member's. " +
-				"One node also counts those of members before 1.2.0. A code without any has no series.",
+				"A code without any has no series.",
 			func(s State, emit emitFunc) {
 				for kind, count := range s.findings {
 					emit(float64(count), string(kind.code), string(kind.severity))

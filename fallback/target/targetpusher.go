@@ -16,7 +16,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/internal/members/homemark"
 	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
@@ -126,8 +125,7 @@ func (k *targetPusher) trees() []string {
 	if len(k.target.Trees) == 0 {
 		return all
 	}
-	log, ok := k.u.cfg.Log.(fulllog.EndedTrees)
-	pushed := func(name string) bool { return !ok || slices.Contains(all, name) || !log.Ended(name, "") }
+	pushed := func(name string) bool { return slices.Contains(all, name) || !k.u.cfg.Log.Ended(name, "") }
 	if left := lists.Filter(k.target.Trees, pushed); len(left) > 0 {
 		return left
 	}

@@ -47,6 +47,7 @@ const (
 type UpkeepLog interface {
 	Targets() []cluster.Target
 	Trees() []machine.TreeInfo
+	Ended(name, id string) bool
 	View(tree string) (manifest.View, bool)
 	Since(tree string, after manifest.Revision) ([]manifest.Commit, bool)
 	Revision() manifest.Revision

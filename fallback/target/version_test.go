@@ -2,7 +2,10 @@ package target_test
 
 import (
 	"bytes"
+	"errors"
 	"io"
+	"io/fs"
+	"os"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -58,8 +61,8 @@ func TestEachEndOfAPushRefusesAnOlderProgram(t *testing.T) {
 				return
 			}
 			b.requireRefusal(target.CodeVersion)
-			if files := read(t, b.dst); len(files) > 0 {
-				t.Errorf("the target has %v", files)
+			if _, err := os.Stat(b.dst); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("the target's directory was made: %v", err)
 			}
 		})
 	}

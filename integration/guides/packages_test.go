@@ -35,17 +35,12 @@ leftovers() { find $units /var/lib/systemd /var/lib/misc -path '*gatesync*' ! -t
 
 type lifeCycleStep struct{ name, script string }
 
-// Both packages are installed, upgraded from each release that has packages, removed and purged, with their real package managers.
+// Both packages are installed, upgraded from the last release, removed and purged, with their real package managers.
 //
 //test:large packages
 func TestPackageLifeCycle(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"67e5da0c", "390fb1e5", "5d4a65de", "d6a463f4", "9695d99d", "700aa5ae", "c156743f", "bd4e6223", "8e728c14"} {
-		t.Run(release, func(t *testing.T) { packageLifeCycle(t, release) })
-	}
-}
-
-func packageLifeCycle(t *testing.T, release string) {
+	const release = "8e728c14"
 	needs(t, "rpm", "/usr/bin/rpm")
 	needs(t, "systemd", "/lib/systemd/systemd")
 	network := booted.Start(t, 2)

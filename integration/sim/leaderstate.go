@@ -97,6 +97,11 @@ type nodeLog struct {
 	n *node
 }
 
+// Propose takes one release back on gateways that poll, and the simulator has none of these.
+func (nodeLog) Propose(context.Context, manifest.Changeset) (manifest.Result, error) {
+	return manifest.Result{}, errors.ErrUnsupported
+}
+
 func (l nodeLog) Leader() (cluster.NodeID, bool) {
 	if t := l.n.w.term; t.leader != nil {
 		return cluster.NodeID(t.leader.id), true

@@ -36,7 +36,7 @@ type question[T any] struct {
 	self      func(context.Context) (T, error)
 	// routed calls the local API of a member. The table in package remote must offer that call.
 	routed func(context.Context, pb.LocalClient) (T, error)
-	// direct asks an older member, and serves a node without a daemon. A new question leaves it nil.
+	// direct serves a node without a daemon. It may be nil.
 	direct func(context.Context, grpc.ClientConnInterface) (T, error)
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/edits/repair"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -112,11 +111,7 @@ func (s *localService) ruleTree(ctx context.Context, t *trees.Tree, d decision) 
 // showToSteward makes the steward of a shared directory scan it before a part is restored. Otherwise its next
 // scan would find only the rest of the damage, which may pass.
 func (s *localService) showToSteward(ctx context.Context, tree string) {
-	log, ok := s.cfg.Log.(fulllog.Shares)
-	if !ok {
-		return
-	}
-	mount, shared := log.Shares(tree).MountOf(s.cfg.Self)
+	mount, shared := s.cfg.Log.Shares(tree).MountOf(s.cfg.Self)
 	if !shared || mount.Steward == "" || mount.Steward == s.cfg.Self || s.cfg.Router == nil {
 		return
 	}

@@ -31,7 +31,6 @@ func fileTokenMark(clusterID string, revocations uint32) string {
 // fileTokenFacts is what a member knows when it judges a token file.
 type fileTokenFacts struct {
 	clusterID   string
-	format      uint32
 	open        []machine.Token
 	revocations uint32
 	outdatedCA  bool // the token names a CA that is being replaced, or was
@@ -43,9 +42,6 @@ func (f fileTokenFacts) judge(id string, written time.Time) (res *pb.RenewFileTo
 	res = &pb.RenewFileTokenResponse{Managed: strings.HasPrefix(id, fileTokenMark(f.clusterID, f.revocations))}
 	for earlier := range f.revocations {
 		res.Revoked = res.Revoked || strings.HasPrefix(id, fileTokenMark(f.clusterID, earlier))
-	}
-	if f.format < machine.UnattendedFormat {
-		return res, false // `remove --untrusted` leaves no record yet
 	}
 	i := slices.IndexFunc(f.open, func(t machine.Token) bool { return t.ID == id })
 	if i < 0 {
@@ -78,8 +74,8 @@ func (s *localService) RenewFileToken(ctx context.Context, req *pb.RenewFileToke
 
 func (s *localService) fileTokenFacts() fileTokenFacts {
 	// The tokens are read first, so that a revocation in between cannot look like a plain removal.
-	f := fileTokenFacts{open: s.cfg.Log.Tokens(), format: s.cfg.Log.Format(), now: time.Now()}
-	f.revocations = storedSecrets(s.cfg.Log).GetRevocations()
+	f := fileTokenFacts{open: s.cfg.Log.Tokens(), now: time.Now()}
+	f.revocations = s.cfg.Log.Secrets().GetRevocations()
 	f.clusterID, _, _ = s.cfg.Log.Cluster()
 	return f
 }

@@ -23,7 +23,6 @@ func TestWhenATokenFileIsRenewed(t *testing.T) {
 		"much used":               {id: ours, facts: fileTokenFacts{open: open(ours, 29*day, 100, 51)}, due: true},
 		"of the old CA":           {id: ours, facts: fileTokenFacts{open: open(ours, 29*day, 100, 0), outdatedCA: true}, due: true},
 		"ended":                   {id: ours, due: true},
-		"ended, older members":    {id: ours, facts: fileTokenFacts{format: 4}},
 		"an untrusted removal":    {id: ours, facts: fileTokenFacts{revocations: 2}, revoked: true},
 		"of another cluster":      {id: fileTokenMark("c-2", 0) + "00"},
 		"the operator's, ended":   {id: "k-1"},
@@ -31,9 +30,6 @@ func TestWhenATokenFileIsRenewed(t *testing.T) {
 		"of the previous release": {id: "k-1", facts: fileTokenFacts{open: open("k-1", 28*day, 100, 0)}, due: true},
 	} {
 		c.facts.clusterID, c.facts.now = "c-1", now
-		if c.facts.format == 0 {
-			c.facts.format = machine.UnattendedFormat
-		}
 		if res, due := c.facts.judge(c.id, now.Add(-2*day)); due != c.due || res.GetRevoked() != c.revoked {
 			t.Errorf("%s: due %v, revoked %v", name, due, res.GetRevoked())
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/kinds/artifact/wire"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/internal/rollout/handover"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
@@ -23,9 +22,6 @@ func (p *proposal) planHandover(set *manifest.Changeset) (undrained string) {
 	view, known := p.of.cfg.Log.View(set.Tree)
 	if !known || !p.wantsHandover() || !p.interrupts(view.Manifest, set.Changes) {
 		return ""
-	}
-	if p.of.cfg.Log.Format() < logformat.Handover {
-		return handover.OlderMembers
 	}
 
 	// An open rollout may keep a gateway out that returns with this release. The leader then decides for each turn.

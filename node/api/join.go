@@ -38,6 +38,9 @@ type joinLog interface {
 	joinInfoLog
 	Cluster() (id string, caCert, caKey []byte)
 	Incarnation() cluster.Incarnation
+	Removed(cluster.NodeID) bool
+	Secrets() *pb.StoredSecrets
+	Starts() []*pb.IncarnationStart
 	Format() uint32
 }
 

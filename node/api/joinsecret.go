@@ -19,7 +19,6 @@ const redeemedLifetime = 2 * time.Minute
 type secretLog interface {
 	Barrier(ctx context.Context) error
 	Do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, error)
-	Format() uint32
 	Secrets() *pb.StoredSecrets
 }
 
@@ -76,10 +75,7 @@ func (s *joinSecretServer) RedeemSecret(ctx context.Context, req *pb.RedeemSecre
 // verifierOf returns the valid secret with which a proof was made.
 func (s *joinSecretServer) verifierOf(binding, proof []byte) (v transport.SecretVerifier, err error) {
 	all := s.log.Secrets().GetSecrets()
-	switch {
-	case s.log.Format() < machine.UnattendedFormat:
-		return v, errSecretFormat()
-	case len(all) == 0:
+	if len(all) == 0 {
 		return v, denied("this cluster has no secret: set it with `gatesync secret rotate` on a member")
 	}
 	var found *pb.StoredSecret

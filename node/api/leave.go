@@ -14,7 +14,6 @@ import (
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -141,10 +140,6 @@ func (s *localService) checkLeaving(ctx context.Context) error {
 	defer cancel()
 	if err := s.cfg.Log.Barrier(ctx); err != nil {
 		return fmt.Errorf("this node cannot leave: %w", s.explain(err))
-	}
-	if format := s.cfg.Log.Format(); format < machine.UnattendedFormat {
-		return refused("leaving needs format %d of the log, the cluster has format %d: upgrade the members that "+
-			"`gatesync status` names, or use `gatesync remove`", machine.UnattendedFormat, format)
 	}
 	return nil
 }

@@ -37,8 +37,11 @@ type localLog interface {
 	CaughtUp() bool
 	Quorum() bool
 	Tokens() []machine.Token
-	RevocationKnown() bool
-	RolloutsKnown() bool
+	Secrets() *pb.StoredSecrets
+	Locks() []*pb.Lock
+	Shares(tree string) cluster.Shares
+	TakenBack(tree string) (last manifest.Commit, later int)
+	TookBack(tree string, after manifest.Revision) bool
 	History(tree string, from manifest.Revision, limit int) []manifest.Commit
 	Freeze() *machine.Frozen
 }

@@ -10,9 +10,6 @@ import (
 
 // SetLock implements pb.LocalServer.
 func (s *localService) SetLock(ctx context.Context, req *pb.PutLock) (*pb.Outcome, error) {
-	if s.cfg.Log.Format() < machine.UntrackFormat {
-		return nil, refused("the cluster has no locks until all members are upgraded: see `gatesync status`")
-	}
 	ctx, cancel := context.WithTimeout(ctx, lease.RequestTimeout)
 	defer cancel()
 	out, err := s.cfg.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutLock{PutLock: req}})

@@ -46,13 +46,9 @@ func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest
 	return s.removal(m.ID, req), err
 }
 
-// removal describes what the removal of a member does to the join secret and the tokens.
+// removal describes what the removal of a member does to the join secret.
 func (s *localService) removal(id cluster.NodeID, req *pb.RemoveNodeRequest) *pb.RemoveNodeResponse {
-	res := &pb.RemoveNodeResponse{Id: string(id), SecretRevoked: req.GetUntrusted() && len(storedSecrets(s.cfg.Log).GetSecrets()) > 0}
-	if !s.cfg.Log.RevocationKnown() {
-		res.OpenTokens = uint32(len(s.cfg.Log.Tokens()))
-	}
-	return res
+	return &pb.RemoveNodeResponse{Id: string(id), SecretRevoked: req.GetUntrusted() && len(s.cfg.Log.Secrets().GetSecrets()) > 0}
 }
 
 // NodeRole makes a member a voter or a non-voter, or leaves that to the cluster.
@@ -198,11 +194,8 @@ func (s *localService) PreviewRemoveNode(ctx context.Context, req *pb.RemoveNode
 		_, err := c.PreviewRemoveMember(ctx, &pb.RemoveMemberRequest{Id: string(m.ID), Force: req.GetForce()})
 		return err
 	})
-	switch status.Code(err) {
-	case codes.NotFound:
+	if status.Code(err) == codes.NotFound {
 		err = s.noMember(req.GetNode())
-	case codes.Unimplemented:
-		err = refused("nothing was done, because the leader's version has no --dry-run for a removal")
 	}
 	return s.removal(m.ID, req), err
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // changeFollower makes an observer of a member of Raft, or the reverse. It returns false if
@@ -39,10 +38,6 @@ func (s *clusterService) changeFollower(ctx context.Context, id cluster.NodeID, 
 // mayFollow first takes it. For the leader itself, that hands the leadership over and returns a
 // *cluster.NotLeaderError, so that the caller asks the next leader.
 func (s *clusterService) mayFollow(ctx context.Context, id cluster.NodeID, force bool) error {
-	if s.cfg.Log.Format() < machine.FollowersFormat {
-		return refused("the cluster's log is of format %d, observers need format %d: upgrade every member first", s.cfg.Log.Format(),
-			machine.FollowersFormat)
-	}
 	var all []leader.Standing
 	if err := s.soon(ctx, func(now []leader.Standing) error { all = now; return mayLeave(now, id, force) }); err != nil {
 		return err

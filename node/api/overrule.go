@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/history"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/internal/rollout/planner"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
@@ -58,7 +57,7 @@ func (s *localService) justTakenBack(ctx context.Context, t *trees.Tree) (change
 
 // overruled returns the changes that a decision approves, with the directories above them.
 func (s *localService) overruled(ctx context.Context, t *trees.Tree, d decision, find changeFinder) []manifest.Change {
-	if d.verb != loop.Approve || s.cfg.Log.Format() < logformat.Retries {
+	if d.verb != loop.Approve {
 		return nil
 	}
 	return slices.DeleteFunc(find(ctx, t), func(c manifest.Change) bool {

@@ -350,13 +350,9 @@ func (p *proposal) admit(ctx context.Context, set *manifest.Changeset) (committe
 	return committed, nil
 }
 
-// permit runs the check hook, or makes sure that all nodes can skip it.
+// permit runs the check hook, unless the command skips it.
 func (p *proposal) permit(ctx context.Context) error {
 	if p.header.GetUnchecked() {
-		if p.of.cfg.Log.Format() < machine.UnattendedFormat {
-			return errors.New("--no-check needs this version on all members: upgrade those that `gatesync status` names, " +
-				"or remove `check` from the settings of each node for now")
-		}
 		return nil
 	}
 	err := p.tree.Follow(ctx, func(ctx context.Context, t *trees.Tree) error { return t.Release.Permit(ctx, p.changes) })

@@ -70,8 +70,7 @@ func (s *returnService) readmit(ctx context.Context, req *pb.ReturnRequest) (*pb
 
 	// A cluster that was restored from a backup does not know all nodes that it must refuse.
 	otherIncarnation := cluster.Incarnation(req.GetIncarnation()) != log.Incarnation()
-	logTooOld := log.Format() < machine.UnattendedFormat
-	if s.cfg.Removed(cluster.NodeID(m.GetId())) || logTooOld || otherIncarnation {
+	if s.cfg.Removed(cluster.NodeID(m.GetId())) || otherIncarnation {
 		return nil, cluster.ErrNotMember
 	}
 
@@ -139,7 +138,7 @@ func (s *returnService) forgetSuccessor(ctx context.Context, m *pb.Member, membe
 	if i < 0 || members[i].Role == cluster.Voter || s.cfg.Join.Peers == nil {
 		return nil
 	}
-	if is, err := s.join.presence(ctx, members[i], 0, true); is != silent {
+	if is, err := s.join.presence(ctx, members[i], 0); is != silent {
 		return err
 	}
 	forget := &pb.ForgetMember{Id: string(members[i].ID)}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/internal/members/pair"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -18,8 +17,8 @@ const redeemedMark = "k-5ec2e700"
 // A removal revokes all tokens, so one from `gatesync token` is a later decision.
 func (s *joinServer) undoesRemoval(ctx context.Context, req *pb.JoinRequest) bool {
 	former := req.GetFormer()
-	log, knows := s.cfg.Log.(fulllog.Removals)
-	if !knows || !log.Removed(cluster.NodeID(former.GetId())) {
+	log := s.cfg.Log
+	if !log.Removed(cluster.NodeID(former.GetId())) {
 		return false
 	}
 
@@ -35,6 +34,6 @@ func (s *joinServer) undoesRemoval(ctx context.Context, req *pb.JoinRequest) boo
 	clusterID, _, _ := s.cfg.Log.Cluster()
 	bySecret := strings.HasPrefix(req.GetTokenId(), redeemedMark)
 	byRenewedFile := strings.HasPrefix(req.GetTokenId(), fileTokenMark(clusterID, log.Secrets().GetRevocations()))
-	byDaemon := pair.IsUnattended(ctx) || former.GetUsable() // older versions say only the latter
+	byDaemon := pair.IsUnattended(ctx) || former.GetUsable()
 	return byDaemon && (bySecret || byRenewedFile)
 }

@@ -107,14 +107,13 @@ func (r rival) minSilence(req *pb.JoinRequest) time.Duration {
 }
 
 // choosePredecessor returns the member whose place a joiner takes, or nil, or the refusal.
-// mayReplace says whether the log's format can replace members.
-func choosePredecessor(req *pb.JoinRequest, rivals []rival, mayReplace bool) (*cluster.Member, error) {
+func choosePredecessor(req *pb.JoinRequest, rivals []rival) (*cluster.Member, error) {
 	var chosen *cluster.Member
 	for _, r := range rivals {
-		if err := r.refusal(req, mayReplace); err != nil {
+		if err := r.refusal(req); err != nil {
 			return nil, err
 		}
-		if chosen == nil && mayReplace && r.presence == silent {
+		if chosen == nil && r.presence == silent {
 			chosen = &r.Member
 		}
 	}
@@ -122,7 +121,7 @@ func choosePredecessor(req *pb.JoinRequest, rivals []rival, mayReplace bool) (*c
 }
 
 // refusal returns why the rival keeps the joiner out, or nil.
-func (r rival) refusal(req *pb.JoinRequest, mayReplace bool) error {
+func (r rival) refusal(req *pb.JoinRequest) error {
 	returning := req.GetFormer().GetId() != ""
 	nameTaken := func(format string, args ...any) error {
 		return denied("the name %q belongs to node %s"+format, append([]any{r.Name, r.ID}, args...)...)
@@ -137,9 +136,6 @@ func (r rival) refusal(req *pb.JoinRequest, mayReplace bool) error {
 			r.Address, r.Name)
 	case r.Name == req.GetName() && r.presence == answering:
 		return nameTaken(", which answers at %s; choose another name, or stop that node first", r.Address)
-	case r.Name == req.GetName() && !mayReplace:
-		return nameTaken("; choose another name, or remove that node first. A joiner replaces a silent member by itself " +
-			"once every member runs this version of gatesync (`gatesync status` names those that do not)")
 	case sharesAddress(req, r.Member) && r.presence == answering:
 		return refused("the address %s belongs to the member %s, which answers: pass --advertise with an address "+
 			"at which the members reach this node; the token is still good", r.Address, r.Name)

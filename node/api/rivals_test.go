@@ -19,10 +19,9 @@ func TestWhosePlaceAJoinerTakes(t *testing.T) {
 	}
 	displaced := &pb.FormerNode{Id: "gone", Usable: true}
 	for name, c := range map[string]struct {
-		req       *pb.JoinRequest
-		oldFormat bool
-		takes     cluster.NodeID
-		refusal   string
+		req     *pb.JoinRequest
+		takes   cluster.NodeID
+		refusal string
 	}{
 		"a new node":               {req: &pb.JoinRequest{Name: "x", Address: "x:1"}},
 		"the name":                 {req: &pb.JoinRequest{Name: "pod", Address: "x:1"}, takes: "dead-pod"},
@@ -44,9 +43,6 @@ func TestWhosePlaceAJoinerTakes(t *testing.T) {
 		"a node that is cut off": {
 			req: &pb.JoinRequest{Name: "pod", Former: &pb.FormerNode{Id: "dead-pod", Usable: true}}, refusal: "still the member",
 		},
-		"old format, the name":       {req: &pb.JoinRequest{Name: "pod"}, oldFormat: true, refusal: "once every member runs this version"},
-		"old format, the address":    {req: &pb.JoinRequest{Name: "x", Address: "b:1"}, oldFormat: true},
-		"old format, living address": {req: &pb.JoinRequest{Name: "x", Address: "a:1"}, oldFormat: true, refusal: "--advertise"},
 	} {
 		rivals := rivalsOf(c.req, members, func(m cluster.Member) bool { return m.ID != "dead-unstarted" })
 		for i, r := range rivals {
@@ -57,7 +53,7 @@ func TestWhosePlaceAJoinerTakes(t *testing.T) {
 				rivals[i].presence = silent
 			}
 		}
-		got, err := choosePredecessor(c.req, rivals, !c.oldFormat)
+		got, err := choosePredecessor(c.req, rivals)
 		if got == nil {
 			got = &cluster.Member{}
 		}

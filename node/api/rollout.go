@@ -3,15 +3,10 @@ package api
 import (
 	"context"
 	"fmt"
-	"strings"
 
-	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -28,20 +23,7 @@ func (p *proposal) rollout() (*manifest.RolloutRules, error) {
 		return p.tree.Release.CommandRollout(), nil
 	}
 	rules := proto.ToRolloutRules(p.header.GetRollout())
-	return &rules, p.of.rolloutsKnown()
-}
-
-// rolloutsKnown returns an error that names the members whose versions are too old for rollouts.
-func (s *localService) rolloutsKnown() error {
-	if s.cfg.Log.RolloutsKnown() {
-		return nil
-	}
-	_, waits := leader.NextFormat(s.cfg.Log.Format(), logformat.Max, s.cfg.Log.Members())
-	names := lists.Map(waits, func(m cluster.Member) string { return m.Name })
-	if len(names) == 0 {
-		return refused("the cluster has no rollouts yet: it is being upgraded at this moment, so try again")
-	}
-	return refused("the cluster has no rollouts until these members are upgraded: %s", strings.Join(names, ", "))
+	return &rules, nil
 }
 
 var rolloutActions = map[string]machine.RolloutAction{
@@ -53,9 +35,6 @@ func (s *localService) SteerRollout(ctx context.Context, req *pb.SteerRolloutReq
 	action, ok := rolloutActions[req.GetAction()]
 	if !ok {
 		return nil, invalid("this version does not know how to %q a rollout", req.GetAction())
-	}
-	if err := s.rolloutsKnown(); err != nil {
-		return nil, err
 	}
 	var epoch uint64 // the log refuses the decision if the rollout has left this epoch
 	if newest := manifest.Revision(req.GetNewest()); newest != 0 {

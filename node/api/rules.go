@@ -13,11 +13,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/edits/rules"
 	"github.com/gatesync/gatesync/internal/members/remote"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 const (
@@ -38,7 +36,7 @@ func (s *localService) Rules(ctx context.Context, req *pb.RulesRequest) (*pb.Rul
 			return nil, err
 		}
 	}
-	res := &pb.RulesResponse{Rules: log.Rules(), NotSettable: s.whyNoRules(), Trees: treeNames(log, "")}
+	res := &pb.RulesResponse{Rules: log.Rules(), Trees: treeNames(log, "")}
 	if req.GetHistory() {
 		res.History = log.RuleChanges()
 	}
@@ -52,31 +50,6 @@ func (s *localService) Rules(ctx context.Context, req *pb.RulesRequest) (*pb.Rul
 		res.Reports = append(res.Reports, report)
 	}
 	return res, nil
-}
-
-// whyNoRules names a member that keeps the log from having rules, or returns "".
-func (s *localService) whyNoRules() string {
-	for _, m := range s.cfg.Log.Members() {
-		if m.Format < machine.UnattendedFormat && s.cfg.Log.Format() < machine.UnattendedFormat {
-			return fmt.Sprintf("the cluster's rules need log format %d: upgrade %s and any other member that `gatesync status` names",
-				machine.UnattendedFormat, m.Name)
-		}
-	}
-	return ""
-}
-
-// awaitRulesFormat waits while the leader is about to raise the log's format, as in a new cluster.
-func (s *localService) awaitRulesFormat(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
-	defer cancel()
-	decided := func() bool { return s.cfg.Log.Format() >= machine.UnattendedFormat || s.whyNoRules() != "" }
-	if err := await.Watch(ctx, s.cfg.Log.Watch, decided); err != nil {
-		return fmt.Errorf("the log has not moved to format %d yet; try again: %w", machine.UnattendedFormat, s.explain(err))
-	}
-	if why := s.whyNoRules(); why != "" {
-		return refused("%s", why)
-	}
-	return nil
 }
 
 func (s *localService) rulesQuestion(req *pb.ReportRulesRequest) question[*pb.RulesReport] {
@@ -114,9 +87,6 @@ func (s *localService) SetRules(ctx context.Context, req *pb.PutRules) (*pb.SetR
 		return nil, status.Error(codes.Unimplemented, "this node has no rules")
 	}
 	if err := s.read(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.awaitRulesFormat(ctx); err != nil {
 		return nil, err
 	}
 	put := &pb.PutRules{

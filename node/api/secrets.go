@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -17,7 +16,7 @@ func (s *localService) SecretStatus(ctx context.Context, _ *pb.SecretStatusReque
 	res := &pb.SecretStatusResponse{}
 	res.ClusterId, _, _ = s.cfg.Log.Cluster()
 	now := time.Now().UnixNano()
-	for _, stored := range storedSecrets(s.cfg.Log).GetSecrets() {
+	for _, stored := range s.cfg.Log.Secrets().GetSecrets() {
 		res.Revoked = len(stored.GetMemberKey()) == 0
 		switch {
 		case machine.SecretErr(stored, now) != nil:
@@ -44,26 +43,10 @@ func (s *localService) changeSecrets(ctx context.Context, cmd *pb.Command) (*pb.
 	if err := s.read(ctx); err != nil {
 		return nil, err
 	}
-	if s.cfg.Log.Format() < machine.UnattendedFormat {
-		return nil, errSecretFormat()
-	}
 	if err := s.do(ctx, cmd); isCode(err, machine.CodeSecret) {
 		return nil, denied("%v", err)
 	} else if err != nil {
 		return nil, err
 	}
 	return s.SecretStatus(ctx, nil)
-}
-
-func errSecretFormat() error {
-	return refused("a join secret needs log format %d: upgrade the members that `gatesync status` names; until then nodes join with tokens",
-		machine.UnattendedFormat)
-}
-
-// storedSecrets returns the join secrets of a log.
-func storedSecrets(log localLog) *pb.StoredSecrets {
-	if l, ok := log.(fulllog.Secrets); ok {
-		return l.Secrets()
-	}
-	return nil
 }

@@ -19,8 +19,7 @@ import (
 // settings. Every member can add a target to the log, and must not decide where the ssh
 // keys of the others are used. Safe for concurrent use.
 //
-// Settings without ssh_targets do not get the key while the node can go back to a release
-// that refuses it. Until then the list is in a file of its own.
+// If the settings lack ssh_targets, the list is in a file of its own until the next start.
 type SSHTargets struct {
 	dir    datadir.Dir
 	logger *slog.Logger
@@ -42,21 +41,16 @@ func (s *SSHTargets) Allows(entry string) bool {
 	return slices.Contains(s.listed, entry)
 }
 
-// Settled is SettledAt for a cluster whose members all know ssh_targets.
+// Settled makes sure that this node has a list, and returns true. An upgraded node starts
+// with the targets that the cluster has at that moment. The list moves into the settings,
+// unless it is empty, because a template may own the file.
 func (s *SSHTargets) Settled(targets func() []cluster.Target) bool {
-	return s.SettledAt(config.SSHTargetsFormat, targets)
-}
-
-// SettledAt makes sure that this node has a list, and returns true. An upgraded node starts
-// with the targets that the cluster has at that moment. The list moves into the settings
-// once the format of the log allows that, unless it is empty, because a template may own the file.
-func (s *SSHTargets) SettledAt(format uint32, targets func() []cluster.Target) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.listed == nil {
 		s.listed = s.load(targets)
 	}
-	if s.ownFile && !s.tried && len(s.listed) > 0 && format >= config.SSHTargetsFormat {
+	if s.ownFile && !s.tried && len(s.listed) > 0 {
 		s.tried = true
 		if err := s.moveToSettings(); err != nil {
 			s.logger.Warn("the ssh targets of this node are not in its settings yet", "err", err)

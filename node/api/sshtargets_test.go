@@ -71,13 +71,9 @@ func TestSSHTargetsAfterAnUpgrade(t *testing.T) {
 	}
 }
 
-// The first release refuses settings with ssh_targets. So they stay as they are until the format
-// of the log has moved, and the list holds all the same.
-func TestSSHTargetsKeepTheWayBackOpen(t *testing.T) {
-	const (
-		settings  = "name: gw1\n"
-		oldFormat = config.SSHTargetsFormat - 1
-	)
+// A list in a file of its own holds, and moves into the settings at the next start.
+func TestSSHTargetsMoveFromTheirOwnFile(t *testing.T) {
+	const settings = "name: gw1\n"
 	dir := datadir.Dir(t.TempDir())
 	write := func(file, text string) {
 		t.Helper()
@@ -89,7 +85,7 @@ func TestSSHTargetsKeepTheWayBackOpen(t *testing.T) {
 	targets := func() []cluster.Target { return inLog }
 	start := func() *SSHTargets {
 		s := NewSSHTargets(config.Config{DataDir: string(dir)}, slog.New(slog.DiscardHandler))
-		s.SettledAt(oldFormat, targets)
+		s.Settled(targets)
 		return s
 	}
 	file := config.Path(string(dir))
@@ -102,25 +98,20 @@ func TestSSHTargetsKeepTheWayBackOpen(t *testing.T) {
 		return string(b)
 	}
 	write(file, settings)
-	if err := start().add("ssh://gw7/z"); err != nil {
+	if err := dir.WriteSSHTargets([]string{"ssh://gw7/z"}); err != nil {
 		t.Fatal(err)
 	}
-	inLog = append(inLog, cluster.Target{Name: "b", Address: "ssh://gw6/later"})
 	s := start()
-	if read() != settings || !slices.Equal(s.listed, []string{"ssh://gw8/x", "ssh://gw7/z"}) {
-		t.Errorf("after a restart %q are allowed, and the settings are\n%s", s.listed, read())
+	if !slices.Equal(s.listed, []string{"ssh://gw7/z"}) {
+		t.Errorf("%q are allowed", s.listed)
 	}
-
-	s.SettledAt(config.SSHTargetsFormat, targets)
 	if _, err := dir.ReadSSHTargets(); !errors.Is(err, fs.ErrNotExist) ||
-		!strings.HasSuffix(read(), "ssh_targets:\n  - ssh://gw8/x\n  - ssh://gw7/z\n") {
-		t.Errorf("after the format has moved: %v\n%s", err, read())
+		!strings.HasSuffix(read(), "ssh_targets:\n  - ssh://gw7/z\n") {
+		t.Errorf("after the start: %v\n%s", err, read())
 	}
 
-	write(file, settings)
-	s = start()
-	write(file, settings+"ssh_targets: []\n")
-	s.SettledAt(config.SSHTargetsFormat, targets)
+	write(file, settings+"ssh_targets: []\n") // after the daemon has read its settings
+	start()
 	if read() != settings+"ssh_targets: []\n" {
 		t.Errorf("the operator's own list became\n%s", read())
 	}

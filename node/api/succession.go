@@ -13,7 +13,6 @@ import (
 	"github.com/gatesync/gatesync/internal/members/pair"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -50,12 +49,11 @@ func (s *joinServer) predecessor(ctx context.Context, req *pb.JoinRequest) (*clu
 	if s.cfg.Peers == nil {
 		return nil, nil
 	}
-	mayReplace := s.cfg.Log.Format() >= machine.UnattendedFormat
 	rivals := rivalsOf(req, members, s.started)
 	checks, ctx := errgroup.WithContext(ctx)
 	for i, r := range rivals {
 		checks.Go(func() (err error) {
-			rivals[i].presence, err = s.presence(ctx, r.Member, r.minSilence(req), mayReplace)
+			rivals[i].presence, err = s.presence(ctx, r.Member, r.minSilence(req))
 			if err != nil {
 				return status.Errorf(codes.Unavailable, "cannot find out whether the member %s answers; try again in a moment: %v",
 					r.Name, err)
@@ -66,7 +64,7 @@ func (s *joinServer) predecessor(ctx context.Context, req *pb.JoinRequest) (*clu
 	if err := checks.Wait(); err != nil {
 		return nil, err
 	}
-	return choosePredecessor(req, rivals, mayReplace)
+	return choosePredecessor(req, rivals)
 }
 
 // started reports whether a member's daemon has probably run since it joined.
@@ -75,26 +73,24 @@ func (s *joinServer) started(m cluster.Member) bool {
 	return alive || !h.At.IsZero() || s.cfg.Now().Sub(time.Unix(0, m.Joined)) > manualStartTimeout
 }
 
-// presence finds out whether a member answers this node or, with askLeader, the leader. It is
+// presence finds out whether a member answers this node or the leader. It is
 // silent only if both say so.
-func (s *joinServer) presence(ctx context.Context, m cluster.Member, minSilence time.Duration, askLeader bool) (presence, error) {
+func (s *joinServer) presence(ctx context.Context, m cluster.Member, minSilence time.Duration) (presence, error) {
 	var here, there *pb.CheckSilentResponse
 	var check errgroup.Group
-	if askLeader {
-		check.Go(func() error {
-			leader, ok := s.cfg.Leader()
-			if !ok {
-				return cluster.ErrNoQuorum
-			}
-			conn, err := s.cfg.Dial.Dial(ctx, leader)
-			if err != nil {
-				return err
-			}
-			req := &pb.CheckSilentRequest{Id: string(m.ID), MinSilenceNs: int64(minSilence)}
-			there, err = pb.NewClusterClient(conn).CheckSilent(ctx, req)
+	check.Go(func() error {
+		leader, ok := s.cfg.Leader()
+		if !ok {
+			return cluster.ErrNoQuorum
+		}
+		conn, err := s.cfg.Dial.Dial(ctx, leader)
+		if err != nil {
 			return err
-		})
-	}
+		}
+		req := &pb.CheckSilentRequest{Id: string(m.ID), MinSilenceNs: int64(minSilence)}
+		there, err = pb.NewClusterClient(conn).CheckSilent(ctx, req)
+		return err
+	})
 	check.Go(func() (err error) {
 		here, err = checkSilent(ctx, s.cfg.Peers, m, minSilence, s.cfg.Now)
 		return err
@@ -157,7 +153,7 @@ func (s *joinServer) newMember(req *pb.JoinRequest, predecessor *cluster.Member)
 		m.Follower = req.GetFollower() || predecessor.Role == cluster.Follower
 	}
 	chosen := req.GetFollower() || predecessor != nil && !predecessor.Standby
-	m.Standby = m.GetFollower() && !chosen && s.cfg.Log.Format() >= machine.UnattendedFormat
+	m.Standby = m.GetFollower() && !chosen
 	mayRename := req.GetDefaultName() != ""
 	if predecessor != nil && mayRename {
 		m.Name = predecessor.Name

@@ -55,10 +55,6 @@ func (s *localService) RevokeToken(ctx context.Context, req *pb.RevokeTokenReque
 	if !open {
 		return nil, notFound("there is no valid token %q: see `gatesync token list`", req.GetId())
 	}
-	if !s.cfg.Log.RevocationKnown() {
-		return nil, refused("members of an older version cannot revoke tokens: upgrade those that `gatesync status` names "+
-			"(this token ends by itself at %s)", time.Unix(0, t.Expires).UTC().Format(time.RFC3339))
-	}
 	return &pb.RevokeTokenResponse{}, s.do(ctx, &pb.Command{Do: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: t.ID}}})
 }
 

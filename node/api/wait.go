@@ -14,7 +14,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	"github.com/gatesync/gatesync/internal/rollout/lostedit"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
@@ -428,8 +427,5 @@ func (s *localService) askApplied(ctx context.Context, id cluster.NodeID, want *
 		return nil, fmt.Errorf("ask %s: %w", id, err)
 	}
 	res, err := pb.NewClusterClient(conn).Applied(ctx, want)
-	for _, t := range res.GetTrees() {
-		oldernode.TreeState(t)
-	}
 	return res.GetTrees(), err
 }

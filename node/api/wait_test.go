@@ -30,10 +30,13 @@ type memberLog struct {
 	members []cluster.Member
 }
 
-func (l memberLog) Members() []cluster.Member   { return l.members }
-func (memberLog) Quorum() bool                  { return false }
-func (memberLog) Revision() manifest.Revision   { return 7 }
-func (memberLog) Barrier(context.Context) error { return errors.New("nobody asks without a quorum") }
+func (l memberLog) Members() []cluster.Member             { return l.members }
+func (memberLog) Quorum() bool                            { return false }
+func (memberLog) Revision() manifest.Revision             { return 7 }
+func (memberLog) Barrier(context.Context) error           { return errors.New("nobody asks without a quorum") }
+func (memberLog) Locks() []*pb.Lock                       { return nil }
+func (memberLog) TakenBack(string) (manifest.Commit, int) { return manifest.Commit{}, 0 }
+func (memberLog) TookBack(string, manifest.Revision) bool { return false }
 
 func peersOf(members ...cluster.Member) *peers.Heartbeats {
 	return peers.New(peers.Config{Self: "n-1", Members: func() []cluster.Member { return members }})

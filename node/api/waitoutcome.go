@@ -10,7 +10,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/edits/repair"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/internal/rollout/lostedit"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/internal/state/treestate"
@@ -77,9 +76,7 @@ func (w *waiter) lastTakeBack() (last manifest.Commit) {
 }
 
 func (s *localService) lastTakeBackIn(tree string) (last manifest.Commit) {
-	if log, ok := s.cfg.Log.(fulllog.LastTakeBack); ok {
-		last, _ = log.TakenBack(tree)
-	}
+	last, _ = s.cfg.Log.TakenBack(tree)
 	return last
 }
 
@@ -120,9 +117,8 @@ func (w *waiter) recentEdits() []lostedit.Change {
 // tookBackRelease reports whether a release was taken back in a tree whose gateways poll, from a revision on.
 // The log's own record lacks that if other changes have stayed.
 func (w *waiter) tookBackRelease(from manifest.Revision) bool {
-	log, ok := w.cfg.Log.(fulllog.TakenReleases)
 	for tree := range w.loaded {
-		if ok && log.TookBack(tree, from-1) {
+		if w.cfg.Log.TookBack(tree, from-1) {
 			return true
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/internal/members/linkstate"
 	"github.com/gatesync/gatesync/internal/rollout/handover"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
@@ -49,12 +48,11 @@ func waitRollouts(ctx context.Context, log localLog, tree string, rev manifest.R
 
 // leavesForRelease reports whether the canary of a wait leaves the balancer to get the newest revision, which may be the correction.
 func leavesForRelease(log localLog, tree string, r *manifest.Rollout) bool {
-	locks, ok := log.(fulllog.Locks)
-	if !ok || !takeback.WaitsAtCanary(r) {
+	if !takeback.WaitsAtCanary(r) {
 		return false
 	}
 
-	out := handover.LockAmong(locks.Locks()).For(tree).GetNodes()
+	out := handover.LockAmong(log.Locks()).For(tree).GetNodes()
 	return slices.ContainsFunc(out, func(id string) bool { return !r.Reached(id) })
 }
 

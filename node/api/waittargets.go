@@ -60,8 +60,7 @@ func (s *localService) waitTargets(ctx context.Context, rev manifest.Revision, r
 	}
 }
 
-// askToCompare reports whether the pusher has compared a target before ctx ends. A pusher of an older version
-// cannot be asked, so its last report counts.
+// askToCompare reports whether the pusher has compared a target before ctx ends.
 func (s *localService) askToCompare(ctx context.Context, t status.TargetStatus) bool {
 	req := &pb.CompareTargetRequest{Name: t.Name}
 	q := question[*pb.CompareTargetResponse]{
@@ -73,7 +72,7 @@ func (s *localService) askToCompare(ctx context.Context, t status.TargetStatus) 
 	}
 	compared := func() bool {
 		_, err := q.ask(ctx, s, cluster.NodeID(t.PusherID))
-		return err == nil || askOutcomeOf(err) == memberTooOld
+		return err == nil
 	}
 	return await.Poll(ctx, time.Second, compared) == nil
 }

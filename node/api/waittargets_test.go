@@ -24,7 +24,7 @@ func TestWaitForTargets(t *testing.T) {
 			}
 			return []status.TargetStatus{{Name: "dmz", State: "current", Revision: 7}, edge}
 		}
-		s := &localService{cfg: LocalConfig{Targets: list}}
+		s := &localService{cfg: LocalConfig{Targets: list, CompareTarget: func(context.Context, string) error { return nil }}}
 		res := &pb.WaitResponse{}
 		s.waitTargets(t.Context(), 7, res)
 		if took := time.Since(begun); took < time.Second || !slices.Equal(res.GetTargets(), []string{"dmz", "edge"}) || len(res.GetLateTargets()) > 0 {

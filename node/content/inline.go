@@ -11,10 +11,7 @@ import (
 
 // Inliner decides which content travels inside its log entry. It is safe for concurrent use.
 type Inliner struct {
-	Log interface {
-		Members() []cluster.Member
-		Format() uint32
-	}
+	Log   interface{ Members() []cluster.Member }
 	Blobs *Store
 	// Health reports whether a member is alive, and whether it says that it cannot write.
 	Health func(cluster.NodeID) (alive, stuck bool)
@@ -23,7 +20,7 @@ type Inliner struct {
 // Pack returns the value for Changeset.Content. It returns nil if the content must go through
 // Carrier.Spread, which also explains every failure. A nil Inliner packs nothing.
 func (in *Inliner) Pack(changes []manifest.Change) []byte {
-	if in == nil || in.Log.Format() < machine.InlineFormat || !in.membersCanStore() {
+	if in == nil || !in.membersCanStore() {
 		return nil
 	}
 	packed, _ := inline.Pack(changes, in.read) // Spread meets the same error

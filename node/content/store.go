@@ -184,6 +184,9 @@ func Open(d datadir.Dir, cfg config.Config, logger *slog.Logger) (*Store, error)
 	if err != nil {
 		return nil, err
 	}
+	if err := s.Compress(); err != nil { // the disk is full, and the next start tries again
+		logger.Warn("new content is stored without compression", "err", err)
+	}
 	store := NewStore(s, dropped)
 	store.inherit(d.Path("recent.bin"))
 	return store, nil

@@ -1,7 +1,7 @@
 package datadir
 
 // SSHTargetsPath is the file that lists the targets to which this node may push over ssh, while
-// its settings cannot. See config.SSHTargetsFormat.
+// its settings cannot.
 func (d Dir) SSHTargetsPath() string { return d.Path("ssh-targets.json") }
 
 // ReadSSHTargets reads the file at SSHTargetsPath.

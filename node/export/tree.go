@@ -14,7 +14,6 @@ import (
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/edits/rules"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/proto"
@@ -30,6 +29,7 @@ type Log interface {
 	Since(tree string, after manifest.Revision) ([]manifest.Commit, bool)
 	Oldest() manifest.Revision
 	Trees() []machine.TreeInfo
+	Rules() *pb.ClusterRules
 }
 
 // Tree is one revision of a tree that is being exported.
@@ -46,9 +46,7 @@ func (m Tree) Stream(ctx context.Context, req *pb.MaterializeRequest, head *pb.M
 		return err
 	}
 	head.Revision, head.Newest, head.Known = uint64(view.Revision), uint64(newest), min(uint64(newest), head.GetKnown())
-	if log, ok := m.Log.(fulllog.Rules); ok {
-		head.RootAccess = rules.Of(log.Rules(), req.GetTree()).Value(rules.RootAccess)
-	}
+	head.RootAccess = rules.Of(m.Log.Rules(), req.GetTree()).Value(rules.RootAccess)
 	var refs []manifest.BlobRef
 	for _, n := range view.Manifest.All {
 		head.Entries++

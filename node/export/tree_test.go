@@ -26,6 +26,8 @@ type fakeStore struct {
 	oldest  manifest.Revision
 }
 
+func (*fakeStore) Rules() *pb.ClusterRules { return nil }
+
 func newFakeStore(t *testing.T) *fakeStore {
 	t.Helper()
 	s := &fakeStore{t: t, dir: t.TempDir(), nodes: manifest.New(), oldest: 1}

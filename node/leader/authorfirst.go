@@ -212,7 +212,7 @@ func (t *trial) decides(r manifest.Rollout, g Gateway, gateways []Gateway) bool 
 	}
 	others := lists.Filter(gateways, func(o Gateway) bool { return o.ID != g.ID })
 	othersFail := !slices.ContainsFunc(others, Gateway.serves) && slices.ContainsFunc(others, Gateway.canLoad)
-	replaceable := slices.ContainsFunc(others, tries) || othersFail || t.mayBeRepair(g, gateways)
+	replaceable := slices.ContainsFunc(others, tries) || othersFail
 
 	edited := slices.ContainsFunc(t.commits, func(c manifest.Commit) bool { return c.ID.Node == g.ID && takeback.InPlace(c) })
 	mayHaveHooks := !g.hooked && !g.Healthy // a joiner may not have run one yet
@@ -259,7 +259,7 @@ func (t *trial) chooseFirst(r manifest.Rollout, gateways []Gateway, upTo manifes
 	lacking := lists.Filter(gateways, func(g Gateway) bool { return r.UpTo(g.ID) < upTo })
 	loaded := slices.ContainsFunc(gateways, func(g Gateway) bool { return r.UpTo(g.ID) >= upTo && g.abstains })
 	fit := lists.Filter(lacking, Gateway.canTry)
-	if len(fit) == 0 && !loaded && !t.hasOlderAuthor() {
+	if len(fit) == 0 && !loaded {
 		fit = lists.Filter(lacking, Gateway.canLoad)
 	}
 	if len(fit) == 0 {

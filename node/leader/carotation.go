@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -68,7 +67,7 @@ func NextCAStep(a machine.Authorities, members []CAMember) (step caStep, waits, 
 type caLog interface {
 	leaderLog
 	Authorities() machine.Authorities
-	fulllog.Seats
+	applierLog
 }
 
 // CARotation replaces the CA step by step. Each step follows from the log and from what

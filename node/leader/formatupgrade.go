@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/internal/members/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -15,7 +14,7 @@ import (
 type formatLog interface {
 	leaderLog
 	Members() []cluster.Member
-	fulllog.Seats
+	applierLog
 }
 
 // FormatUpgrade raises the format of the log as soon as every member has announced that

@@ -47,16 +47,10 @@ type roster struct {
 	absent bool // the state of one of them is not known
 
 	members []handover.Member // those with the tree
-
-	// These serve olderauthor.go.
-	older          map[string]bool // by id
-	othersMayServe bool            // a member that is silent or takes no part may serve
 }
 
 // survey is Of, and also sums up the members.
 func (g Gateways) survey(tree string, r manifest.Rollout, since time.Time) (all []Gateway, sum roster) {
-	sum.older = map[string]bool{}
-	silent := false
 	for _, m := range g.Members() {
 		of := Gateway{ID: string(m.ID), Name: m.Name, Alive: true, Said: g.Now()}
 		var states []*pb.TreeState
@@ -84,20 +78,14 @@ func (g Gateways) survey(tree string, r manifest.Rollout, since time.Time) (all 
 		sum.hooked = sum.hooked || of.hooked
 		sum.unheard = sum.unheard || !m.Witness && len(states) == 0 && g.Now().Sub(since) <= gatewayLostTimeout
 		sum.absent = sum.absent || !m.Witness && state == nil
-		sum.older[of.ID] = state != nil && !of.compares
-		silent = silent || !m.Witness && len(states) == 0 || !of.Alive && of.hooked && !of.failedBefore
 		switch {
 		case state != nil && of.judge(state, r):
 			all = append(all, of)
 		case state == nil && !m.Witness && r.UpTo(of.ID) > r.Base:
 			of.Alive = false
 			all = append(all, of)
-		default:
-			sum.othersMayServe = sum.othersMayServe || of.serves()
 		}
 	}
-	alone := lists.Count(all, func(g Gateway) bool { return g.Alive && g.hooked }) <= 1 // a second one serves, or needs a repair
-	sum.othersMayServe = sum.othersMayServe || silent && alone
 	return all, sum
 }
 

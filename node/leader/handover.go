@@ -25,12 +25,6 @@ const (
 // moved them and the remaining voters have the content. It returns at once if no member can take the
 // vote or if there is no quorum, and after eight seconds at the latest.
 func (s *VoterControl) HandOver(ctx context.Context) {
-	if _, ok := s.unattendedLog(); !ok {
-		if _, possible := NextStep(s.ownView(), s.Policy()); possible && s.votes() {
-			s.Logger.Info("this node keeps its vote, because a handover needs every member to be upgraded")
-		}
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	voted, revision := s.votes(), s.Group.Revision()

@@ -16,8 +16,6 @@ func (t *trial) withoutTrier(r manifest.Rollout, gateways []Gateway, upTo manife
 	hasLoaded := func(g Gateway) bool { return g.abstains && g.Healthy && !g.inexact && r.UpTo(g.ID) >= upTo }
 
 	switch {
-	case t.hasOlderAuthor():
-		return t.untried(r, gateways, now)
 	case t.roster.unheard:
 	case !t.roster.hooked, t.endsUntried(r, gateways):
 		return RolloutStep{Action: machine.RolloutFinish}

@@ -63,7 +63,7 @@ func (p *TargetPushers) Run(ctx context.Context) error {
 
 // step names the missing pushers.
 func (p *TargetPushers) step(ctx context.Context, since time.Time) {
-	if since.IsZero() || !p.Log.TargetsKnown() {
+	if since.IsZero() {
 		p.seen = nil
 		return
 	}
@@ -172,6 +172,5 @@ type targetLog interface {
 	machine.Log
 	Members() []cluster.Member
 	Revision() manifest.Revision
-	TargetsKnown() bool
 	Targets() []cluster.Target
 }

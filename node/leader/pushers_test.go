@@ -9,7 +9,9 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/members/logformat"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -28,6 +30,15 @@ func (l *targetsInLog) Do(_ context.Context, cmd *pb.Command) (*pb.Outcome, erro
 	cmd.Format = l.Format()
 	return l.Apply(cmd), nil
 }
+
+func (l *targetsInLog) Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error) {
+	out, err := l.Do(ctx, machine.NewProposal(proto.FromChangeset(c), 1))
+	if err != nil {
+		return manifest.Result{}, err
+	}
+	return proto.ToResult(out.GetResult()), machine.OutcomeErr(out)
+}
+
 func (l *targetsInLog) Leader() (cluster.NodeID, bool)   { return l.leader, true }
 func (l *targetsInLog) Watch() (<-chan struct{}, func()) { return make(chan struct{}), func() {} }
 func (l *targetsInLog) say(t testing.TB, cmd *pb.Command) {

@@ -14,7 +14,7 @@ import (
 // isSuperseded reports whether the present slot needs a later edit of its gateway, which waits behind those of other nodes.
 func (c *RolloutControl) isSuperseded(v manifest.View, t *trial, gateways []Gateway) bool {
 	r := v.Rollout
-	if !c.retries(r) || r.State != manifest.RolloutRunning || len(r.Nodes) == 0 {
+	if !r.Rules.AuthorFirst || r.State != manifest.RolloutRunning || len(r.Nodes) == 0 {
 		return false
 	}
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -118,11 +117,6 @@ var errBuiltOn = errors.New("other changes depend on it")
 // commitTakeBack commits an ordinary revision that undoes a release, and gives it to the gateways that have the release.
 // Those among keepers get it later, in their turn.
 func (c *RolloutControl) commitTakeBack(ctx context.Context, v manifest.View, back manifest.Changeset, keepers []string) error {
-	log, ok := c.Log.(fulllog.Proposer)
-	if !ok {
-		return errBuiltOn
-	}
-
 	receipts, err := c.secure(ctx, v, back.Changes)
 	if err != nil {
 		return err
@@ -140,7 +134,7 @@ func (c *RolloutControl) commitTakeBack(ctx context.Context, v manifest.View, ba
 
 	proposing, cancel := context.WithTimeout(ctx, CommitWithin)
 	defer cancel()
-	res, err := log.Propose(proposing, back)
+	res, err := c.Log.Propose(proposing, back)
 	switch {
 	case err != nil:
 		return err

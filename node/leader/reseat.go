@@ -19,7 +19,7 @@ const (
 // reseat carries out the next Reseating.
 func (s *VoterControl) reseat(ctx context.Context) error {
 	next, ok := NextReseating(s.standings(time.Time{}), s.Policy())
-	if _, allowed := s.unattendedLog(); !ok || !allowed {
+	if !ok {
 		return nil
 	}
 	if next.In != "" && !s.reaches(ctx, next.In) {
@@ -62,8 +62,7 @@ func (s *VoterControl) reaches(ctx context.Context, id cluster.NodeID) bool {
 
 func (s *VoterControl) setSeat(ctx context.Context, id cluster.NodeID, role cluster.Role) error {
 	set := &pb.Command_SetRole{SetRole: &pb.SetRole{Id: string(id), Role: string(role), Automatic: true}}
-	log, _ := s.unattendedLog() // the caller has checked it
-	return commitAsLeader(ctx, log, &pb.Command{Do: set})
+	return commitAsLeader(ctx, s.Group, &pb.Command{Do: set})
 }
 
 // HoldsSeat reports whether a member of Raft counts towards members_max. One that has just joined

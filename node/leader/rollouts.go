@@ -14,8 +14,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/edits/rules"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -41,9 +39,8 @@ type RolloutControl struct {
 	Logger *slog.Logger
 	Now    func() time.Time
 
-	trials  map[string]*trial    // by tree
-	started time.Time            // when Run began
-	clocks  map[string]turnClock // by tree
+	trials map[string]*trial    // by tree
+	clocks map[string]turnClock // by tree
 	// expectsNews is true if, at the last step, a gateway was out of the balancer for a release, or health was failing on one that
 	// goes first, and still had time.
 	expectsNews bool
@@ -56,12 +53,13 @@ type rolloutLog interface {
 	Members() []cluster.Member
 	Trees() []machine.TreeInfo
 	View(tree string) (manifest.View, bool)
-	Since(tree string, after manifest.Revision) ([]manifest.Commit, bool)
+	turnLog
+	Rules() *pb.ClusterRules
+	Propose(context.Context, manifest.Changeset) (manifest.Result, error)
 }
 
 // Run works until ctx ends.
 func (c *RolloutControl) Run(ctx context.Context) error {
-	c.started = c.Now()
 
 	suspicion, news := wait.NewSignal(), wait.NewSignal()
 	defer periodic.InBackground(ctx, func(ctx context.Context) { c.askSooner(ctx, suspicion, news) })()
@@ -102,7 +100,6 @@ func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
 		trials[tree.Name] = t
 		commits, _ := c.Log.Since(tree.Name, t.read) // the history is not trimmed behind a rollout
 		t.note(commits, r.Newest)
-		t.noteTerm(c.started, since, c.Now())
 		gateways, roster := c.Gateways.survey(tree.Name, r, since)
 		t.roster = roster
 		gateways = t.observe(r, c.Log.Members(), gateways, since, c.Now())
@@ -139,7 +136,7 @@ func (c *RolloutControl) advance(ctx context.Context, v manifest.View, step Roll
 // recall takes back a change that has passed its trial, and has then broken a gateway that received it.
 func (c *RolloutControl) recall(ctx context.Context, v manifest.View, since time.Time) {
 	v.Rollout = &manifest.Rollout{Base: v.Revision, Newest: v.Revision, Rules: manifest.RolloutRules{AuthorFirst: true}}
-	if since.IsZero() || !c.retries(v.Rollout) {
+	if since.IsZero() || !v.Rollout.Rules.AuthorFirst {
 		return
 	}
 	gateways := c.Gateways.Of(v.Tree, *v.Rollout, since)
@@ -168,19 +165,9 @@ func (c *RolloutControl) recall(ctx context.Context, v manifest.View, since time
 	}
 }
 
-// retries reports whether a take-back of a rollout can commit changes again.
-func (c *RolloutControl) retries(r *manifest.Rollout) bool {
-	log, ok := c.Log.(fulllog.Format)
-	return ok && r.Rules.AuthorFirst && log.Format() >= logformat.Retries
-}
-
 // busy returns the files of a tree that its rule `busy` names, or that a member reports as busy.
 func (c *RolloutControl) busy(tree string) takeback.Busy {
-	busy := takeback.Busy{Seen: c.Gateways.busyFiles(tree)}
-	if log, ok := c.Log.(fulllog.Rules); ok {
-		busy.Named = rules.BusyFiles(rules.Of(log.Rules(), tree))
-	}
-	return busy
+	return takeback.Busy{Seen: c.Gateways.busyFiles(tree), Named: rules.BusyFiles(rules.Of(c.Log.Rules(), tree))}
 }
 
 func (c *RolloutControl) recent(v manifest.View) []manifest.Commit {
@@ -212,7 +199,7 @@ func (c *RolloutControl) takeBack(ctx context.Context, v manifest.View, step Rol
 	if (step.isOfReleases || takesTurns) && step.Action == machine.RolloutReturn {
 		step.Action = machine.RolloutRevert
 	}
-	if step.failed != nil && c.retries(v.Rollout) {
+	if step.failed != nil && v.Rollout.Rules.AuthorFirst {
 		step.failed.Busy = c.busy(v.Tree)
 		step.Action, step.verdict = machine.RolloutRevert, takeback.Judge(c.withLog(*step.failed), commits, back)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -76,8 +75,14 @@ func whileLeading(grace time.Duration, step func(context.Context) error, logger 
 	}
 }
 
+// applierLog is the log as a leader writes to it, without forwarding.
+type applierLog interface {
+	Format() uint32
+	ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error)
+}
+
 // commitAsLeader commits a command in the active format if this node still leads. It also fails if the cluster refuses the command.
-func commitAsLeader(ctx context.Context, log fulllog.Seats, cmd *pb.Command) error {
+func commitAsLeader(ctx context.Context, log applierLog, cmd *pb.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
 	defer cancel()
 	cmd.Format = log.Format()

@@ -37,7 +37,6 @@ type trial struct {
 	graceSince time.Time
 
 	roster roster
-	olderAuthor
 }
 
 // revert is a revision that restored the files of a proven revision.
@@ -205,8 +204,7 @@ func (t *trial) next(r manifest.Rollout, gateways []Gateway, now time.Time) Roll
 	var step RolloutStep
 	switch deciding := t.withoutExcused(r, gateways); {
 	case r.State != manifest.RolloutRunning:
-		t.interrupted = 0 // a person decides
-		t.troubledSince = time.Time{}
+		t.troubledSince = time.Time{} // a person decides
 		step = NextRollout(r, gateways, 0)
 	case r.Rules.AuthorFirst:
 		step = t.nextAuthorFirst(r, gateways, now)

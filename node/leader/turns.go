@@ -7,7 +7,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/internal/members/lease"
 	"github.com/gatesync/gatesync/internal/rollout/handover"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
@@ -47,7 +46,10 @@ func (g Gateways) memberOf(of Gateway, balancer *pb.BalancerState, state *pb.Tre
 }
 
 // turnLog is what a handover reads of the log.
-type turnLog interface{ fulllog.Handovers }
+type turnLog interface {
+	Locks() []*pb.Lock
+	Since(tree string, after manifest.Revision) ([]manifest.Commit, bool)
+}
 
 // Handover returns the present situation of a tree. A member counts as silent from since on at the earliest.
 func (g Gateways) Handover(log turnLog, v manifest.View, since time.Time) handover.Situation {
@@ -90,18 +92,16 @@ type turnClock struct{ progressAt, renewedAt time.Time }
 
 // hasTurn reports whether gateways are out of the balancer for a tree.
 func (c *RolloutControl) hasTurn(tree string) bool {
-	log, ok := c.Log.(fulllog.Handovers)
-	return ok && handover.LockAmong(log.Locks()).For(tree) != nil
+	return handover.LockAmong(c.Log.Locks()).For(tree) != nil
 }
 
 // turnsOf begins a step. mayBegin is set if the tree's rollout has a release that interrupts a service.
 func (c *RolloutControl) turnsOf(v manifest.View, members []handover.Member, mayBegin bool) *turns {
-	log, ok := c.Log.(fulllog.Handovers)
-	if !ok || !mayBegin && !c.hasTurn(v.Tree) {
+	if !mayBegin && !c.hasTurn(v.Tree) {
 		return &turns{Situation: handover.Situation{View: v}}
 	}
 
-	h := &turns{Situation: situationOf(log, v, members)}
+	h := &turns{Situation: situationOf(c.Log, v, members)}
 	h.isUnderWay = h.IsUnderWay()
 	if clock, runs := c.clocks[v.Tree]; runs {
 		h.isOverdue = c.Now().Sub(clock.progressAt) >= turnTimeout+h.LongestDeclared()

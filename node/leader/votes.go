@@ -10,11 +10,9 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -22,6 +20,7 @@ import (
 // membership.
 type raftGroup interface {
 	leaderLog
+	applierLog
 	Members() []cluster.Member
 	Revision() manifest.Revision
 	Barrier(ctx context.Context) error
@@ -30,12 +29,6 @@ type raftGroup interface {
 	Promote(ctx context.Context, id cluster.NodeID) error
 	Demote(ctx context.Context, id cluster.NodeID) error
 	Remove(ctx context.Context, id cluster.NodeID) error
-}
-
-// unattendedLog returns the log, and reports whether its format lets votes and seats move.
-func (s *VoterControl) unattendedLog() (fulllog.Seats, bool) {
-	log, ok := s.Group.(fulllog.Seats)
-	return log, ok && log.Format() >= machine.UnattendedFormat
 }
 
 // VoterControl makes Raft's membership follow the members in the log. New members become

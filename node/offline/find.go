@@ -7,9 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/host/platform"
@@ -32,12 +29,6 @@ func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o
 		return cfg, nil, nil
 	}
 	res, err := describe(ctx, datadir.Dir(cfg.DataDir), tok, o)
-	if status.Code(err) == codes.Unimplemented {
-		if !o.FindTrees {
-			return cfg, nil, nil // the cluster refuses a name that is taken
-		}
-		return cfg, nil, fmt.Errorf("%s runs an older version, which cannot say which trees the cluster has: name each with --tree NAME=PATH, or upgrade that member first", o.Via)
-	}
 	if err != nil {
 		return cfg, nil, err
 	}

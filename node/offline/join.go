@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -149,42 +148,13 @@ func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made,
 		}
 	} else {
 		cfg, made.Rules = joinerSettings(cfg, res)
-		if mayGoBack(res, j.Node, safeguardsFormat) { // `gatesync doctor` names them
-			for i := range cfg.Trees {
-				cfg.Trees[i].Rollout.AuthorFirst, cfg.Trees[i].Hooks.HealthEvery = false, 0
-				for _, main := range cfg.Trees {
-					if h := &cfg.Trees[i].Hooks; h.SharedWith == main.Name {
-						h.SharedWith, h.Apply, h.PIDFile = "", main.Hooks.Apply, main.Hooks.PIDFile
-					}
-				}
-			}
-		}
-		for i, t := range cfg.Trees {
-			if mayGoBack(res, j.Node, logformat.Quiet) { // `gatesync doctor` names them
-				cfg.Trees[i].Hooks.Health = strings.Replace(t.Hooks.Health, " probe sites ", " probe pid ", 1)
-				cfg.Trees[i].Hooks.Quiet, cfg.Trees[i].Hooks.SkipUnread = "", false
-			}
-		}
-		cfg.OmitGatewayRole = mayGoBack(res, j.Node, config.GatewayRoleFormat)
-		if cfg.OmitSSHTargets = mayGoBack(res, j.Node, config.SSHTargetsFormat); cfg.OmitSSHTargets || cfg.Prepared {
+		if cfg.Prepared {
 			if err := d.WriteSSHTargets(nil); err != nil {
 				return made, err
 			}
 		}
 	}
 	return made, completeJoin(d, cfg, res, j, made, tok.Fingerprint, o)
-}
-
-// safeguardsFormat is the log format of the first release that knows rollout.author_first and hooks.health_every.
-const safeguardsFormat = 7
-
-// mayGoBack reports whether the cluster may have members of a release from before a format, which
-// refuses newer settings. The joiner can then go back to that release, too. Older members do not
-// tell the formats, which counts as the first one.
-func mayGoBack(res *pb.JoinResponse, self cluster.NodeID, format uint32) bool {
-	return slices.ContainsFunc(res.GetMembers(), func(m *pb.Member) bool {
-		return m.GetId() != string(self) && m.GetFormat() < format
-	})
 }
 
 // beginJoin continues an interrupted join, or begins a new one. If the join already made

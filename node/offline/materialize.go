@@ -6,7 +6,6 @@ import (
 	"log/slog"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/members/fulllog"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/export"
@@ -50,10 +49,6 @@ func Materialize(ctx context.Context, cfg config.Config, req *pb.MaterializeRequ
 		return err
 	}
 	defer func() { err = errors.Join(err, blobs.Close()) }()
-	var log interface {
-		export.Log
-		fulllog.Rules // the export asks for it at run time
-	} = r.Machine
-	m := export.Tree{Log: log, Blobs: blobs, Send: take}
+	m := export.Tree{Log: r.Machine, Blobs: blobs, Send: take}
 	return m.Stream(ctx, req, &pb.MaterializeHead{Known: known})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"sync"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -19,9 +18,6 @@ import (
 
 // Extra hellos are only of use to a command that waits for a revision. That revision goes up and across in the hellos that
 // ask for all states. No node can call an observer, so each observer keeps a stream open on which its parent passes it down.
-
-// olderParentRetry is the pause before an observer tries again whether its parent has that stream.
-const olderParentRetry = time.Minute
 
 // nothingUnsent is higher than any revision.
 const nothingUnsent manifest.Revision = math.MaxUint64
@@ -149,9 +145,7 @@ func (s *demandStream) renew(ctx context.Context, p *Heartbeats, calls *sync.Wai
 	calls.Go(func() {
 		defer close(ended)
 		defer cancel()
-		if status.Code(p.followDemand(ctx, parent)) == codes.Unimplemented {
-			_ = wait.For(ctx, olderParentRetry) // or the parent has changed
-		}
+		_ = p.followDemand(ctx, parent) // the next hello opens the stream again
 	})
 }
 

@@ -4,7 +4,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/kinds/artifact/wire"
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -64,7 +63,6 @@ func clean(s *pb.NodeState) {
 	}
 	s.Voters = plainTexts(s.GetVoters(), maxVoters, maxDigest)
 	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
-	oldernode.NodeState(s)
 	s.Version = cluster.PlainText(s.GetVersion(), maxVersion)
 	if t := s.GetTurn(); t != nil {
 		t.Tree = cluster.PlainText(t.GetTree(), maxLackText)

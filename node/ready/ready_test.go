@@ -76,35 +76,3 @@ func TestReasons(t *testing.T) {
 		}
 	}
 }
-
-func TestJudge(t *testing.T) {
-	var (
-		off      = ready.Other{Votes: true, Off: true}
-		silent   = ready.Other{Votes: true}
-		alone    = ready.Other{Votes: true, Answers: true}
-		led      = ready.Other{Votes: true, Answers: true, Leads: true}
-		observer = ready.Other{}
-		knows    = ready.Other{Answers: true, NoneLeft: true}
-	)
-	for _, c := range []struct {
-		voters int
-		others []ready.Other
-		want   ready.Others
-	}{
-		{3, []ready.Other{off, off}, ready.NoMajority},
-		{3, []ready.Other{off, silent}, ready.NoMajority},
-		{3, []ready.Other{silent, silent}, ready.MajorityPossible},
-		{3, []ready.Other{alone, silent}, ready.NoMajority},
-		{3, []ready.Other{alone, led}, ready.LeaderElsewhere},
-		{2, []ready.Other{silent}, ready.NoMajority},
-		{1, nil, ready.NoMajority},
-		{5, []ready.Other{alone, silent, silent, silent}, ready.MajorityPossible},
-		{5, []ready.Other{alone, silent, silent, off}, ready.NoMajority},
-		{3, []ready.Other{off, off, observer, observer, observer}, ready.NoMajority},
-		{3, []ready.Other{silent, silent, silent, knows}, ready.NoMajority}, // an observer, told by its parent
-	} {
-		if got := ready.Judge(c.voters, c.others); got != c.want {
-			t.Errorf("%d voters, %+v: %d, want %d", c.voters, c.others, got, c.want)
-		}
-	}
-}

@@ -48,7 +48,7 @@ func (d *joinedDisk) Rule(_ context.Context, _ loop.Verb, paths ...manifest.Path
 
 // beginWithOwn runs a gate whose check refuses two files with the same line. The cluster has a file with the line 80.
 func beginWithOwn(t *testing.T, floor manifest.Revision, own map[manifest.Path]string) (*Gate, *fakeLog, *joinedDisk) {
-	log, dir, d := newLog(), t.TempDir(), &joinedDisk{disk: disk{floor}, notes: heldPaths{}}
+	log, dir, d := newLog(), t.TempDir(), &joinedDisk{disk: disk{floor: floor}, notes: heldPaths{}}
 	log.commit("other", "default", "80")
 	ignore, err := manifest.NewIgnore("", nil)
 	for p, text := range own {
@@ -63,6 +63,7 @@ func beginWithOwn(t *testing.T, floor manifest.Revision, own map[manifest.Path]s
 		Hooks:   config.Hooks{Check: `sh -c '! sort {dir}/* | uniq -d | grep .'`, Apply: "true", Timeout: config.Duration(time.Hour)},
 		Content: log.open, Has: log.has, Fetch: log.fetch, Ignore: ignore, Logger: slog.New(slog.DiscardHandler),
 	})
+	d.gate = g
 	var running sync.WaitGroup
 	running.Go(func() { g.Run(t.Context(), d) })
 	t.Cleanup(running.Wait)

@@ -300,9 +300,9 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 	defer g.cfg.spare.Close()
 	context.AfterFunc(ctx, g.mount.Hurry)
 	g.driver.update(func() {
-		g.ctx, g.disk = ctx, g.placerOf(s)
+		g.ctx, g.disk = ctx, s
 		if g.judge != nil && g.judge.own == nil {
-			g.holder, _ = s.(holder)
+			g.holder = s
 		}
 		g.facts.Joining = g.clearsJoins() && (s.Floor() == 0 || g.cfg.AuthorFirst && g.cfg.Record.Loaded.Generation == 0)
 	})

@@ -114,9 +114,11 @@ type Config struct {
 
 // Syncer is the tree behind a Gate.
 type Syncer interface {
+	placer
+	holder
+
 	// Floor is the revision that the disk may have had when the tree was opened.
 	Floor() manifest.Revision
-	WaitApplied(context.Context, manifest.Revision) error
 }
 
 // Gate is the log as one tree of this node follows it.

@@ -11,10 +11,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/host/sandbox"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/testkit/leaks"
 	"github.com/gatesync/gatesync/testkit/poll"
 	"github.com/gatesync/gatesync/wait"
@@ -142,10 +144,24 @@ func (l *fakeLog) fetch(_ context.Context, blobs []manifest.BlobRef, _ manifest.
 }
 
 // disk is a tree that has everything that was released.
-type disk struct{ floor manifest.Revision }
+type disk struct {
+	gate  *Gate
+	floor manifest.Revision
+}
 
-func (d disk) Floor() manifest.Revision                           { return d.floor }
-func (disk) WaitApplied(context.Context, manifest.Revision) error { return nil }
+func (d disk) Outlook(context.Context) (loop.Outlook, error) {
+	view, _ := d.gate.View(d.gate.cfg.Tree)
+	return loop.Outlook{Placement: loop.Placement{Known: true, Revision: view.Revision, Checksum: uint64(view.Revision)}}, nil
+}
+
+func (d disk) Floor() manifest.Revision                                     { return d.floor }
+func (disk) NextRound() <-chan struct{}                                     { return nil }
+func (disk) Notice(context.Context) error                                   { return nil }
+func (disk) Mark(context.Context) (uint32, error)                           { return 0, nil }
+func (disk) RecheckRefused()                                                {}
+func (disk) Finish(time.Time)                                               {}
+func (disk) LoopStatus(context.Context) (loop.Status, error)                { return loop.Status{Scanned: true}, nil }
+func (disk) Rule(context.Context, loop.Verb, ...manifest.Path) (int, error) { return 0, nil }
 
 // noBad refuses a tree with the word "bad" in a file, and one with more than two files.
 const noBad = `sh -c '! grep -r bad {dir} && test $(find {dir} -type f | wc -l) -le 2'`
@@ -165,7 +181,7 @@ func begin(t *testing.T, log *fakeLog, hooks config.Hooks, floor manifest.Revisi
 	})
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { g.Run(ctx, disk{floor}) })
+	running.Go(func() { g.Run(ctx, disk{g, floor}) })
 	t.Cleanup(func() { stop(); running.Wait() })
 	return g, dir
 }

@@ -256,10 +256,3 @@ func hookStarter(cfg Config) starter {
 		return result, err
 	}
 }
-
-func (g *Gate) placerOf(s Syncer) placer {
-	if disk, ok := s.(placer); ok {
-		return disk
-	}
-	return plainSyncer{g, s}
-}

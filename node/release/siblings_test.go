@@ -37,7 +37,7 @@ func beginBeside(t *testing.T, shared *sync.Map, name string, hooks config.Hooks
 	})
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { g.Run(ctx, disk{1}) })
+	running.Go(func() { g.Run(ctx, disk{g, 1}) })
 	t.Cleanup(func() { stop(); running.Wait() })
 	poll.Until(t, name+" is healthy", func() bool { return g.Status().Healthy == 1 })
 	return g, log
@@ -134,7 +134,7 @@ func TestALoneHalfWaitsOnceAcrossRestarts(t *testing.T) {
 	cfg := Config{Log: log, Content: log.open, Path: dir, Hooks: config.Hooks{Apply: "true"}, Pairs: func() bool { return true }}
 	author, receiver := New(cfg), New(cfg)
 	delayed := func(g *Gate) bool {
-		g.ctx, g.disk = t.Context(), plainSyncer{g, disk{}}
+		g.ctx, g.disk = t.Context(), disk{gate: g}
 		g.noteObservation(g.observe())
 		g.driver.planner.Trees = []*planner.Tree{&g.facts}
 		g.driver.planner.Decide(time.Now())

@@ -73,7 +73,7 @@ func readyGateway(s *pb.NodeState, sent time.Time, broken map[string]manifest.Re
 	if s.GetUnready() != "" || s.GetVisit() || s.GetShortfall() == nil && holds {
 		return ready.Gateway{}, false
 	}
-	age := time.Second // of the tree states of an older version
+	age := time.Second // of the tree states of a node that has not judged its readiness yet
 	if s.GetShortfall() != nil {
 		age = time.Duration(min(s.GetShortfall().GetAgeMs(), 1<<32)) * time.Millisecond
 	}

@@ -37,9 +37,6 @@ func (r *Report) releaseStatus(ts *status.TreeStatus, t *trees.Tree, is loop.Sta
 		ts.TakenBack = r.editTakenBack(t.Config.Name)
 	}
 	if t.Release.Rollout() != nil {
-		if !r.Log.RolloutsKnown() {
-			ts.RolloutNeeds = r.formatStatus().Waits
-		}
 		if kinds.RolloutOf(t.Config).AuthorFirst {
 			ts.TakenBack = r.takenBack(t.Config.Name)
 		} else if r.allShare(t.Config.Name) {

@@ -16,16 +16,8 @@ const (
 	maxSharedText     = 512 // bytes
 )
 
-// renamed precedes a code that version 1.2.0 knows as one that stays on its node. It would count and notify such a finding
-// as its own, whereas it takes an unknown code for the sender's.
+// renamed precedes some codes that a member of 1.5.0 sends.
 const renamed = "member:"
-
-func sentCode(c status.Code) string {
-	if diagnosis.SameTopic(c, diagnosis.StandbyActive) {
-		return renamed + string(c)
-	}
-	return string(c)
-}
 
 // share makes the hellos carry the most urgent of this node's findings.
 func (r *Report) share(findings []status.Finding) {
@@ -42,7 +34,7 @@ func (r *Report) sharedFindings() []*pb.SharedFinding {
 
 func encodeFinding(f status.Finding) *pb.SharedFinding {
 	return &pb.SharedFinding{
-		Code: sentCode(f.Code), Severity: string(f.Severity), Tree: f.Tree, Command: f.Command, On: f.On,
+		Code: string(f.Code), Severity: string(f.Severity), Tree: f.Tree, Command: f.Command, On: f.On,
 		Title:  text.LinesWithin(f.Title, maxSharedText),
 		Detail: text.LinesWithin(f.Detail, maxSharedText),
 		Advice: text.LinesWithin(f.Advice, maxSharedText),

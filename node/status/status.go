@@ -281,8 +281,7 @@ type TreeStatus struct {
 	DiskSize int64 `json:"disk_bytes,omitempty"`
 	// Release has the results of the hooks, and the reason why the tree does not take the newest revision.
 	Release *release.Status `json:"release,omitempty"`
-	// RolloutNeeds names the members that have to be upgraded before the rollout of the settings
-	// has an effect. Until then all nodes take a change at once.
+	// RolloutNeeds is always empty, because each cluster that takes changes has rollouts.
 	RolloutNeeds []string `json:"rollout_needs,omitempty"`
 	// Breakage is set while gateways of the cluster fail because of a change that is in force.
 	Breakage *Breakage `json:"breakage,omitempty"`

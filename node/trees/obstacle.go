@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	"github.com/gatesync/gatesync/node/release"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -47,5 +46,5 @@ func GateObstacle(gate *release.Gate) *pb.Obstacle {
 
 // RootLost reports whether a tree lacks its directory.
 func RootLost(t *pb.TreeState) bool {
-	return t.GetUnfit() && (t.GetRootLost() || oldernode.RootLost(t))
+	return t.GetUnfit() && t.GetRootLost()
 }

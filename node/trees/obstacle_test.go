@@ -12,7 +12,6 @@ func TestOnlyALostRootCountsAsOne(t *testing.T) {
 		want  bool
 	}{
 		"lost":                    {&pb.TreeState{Unfit: true, Held: 1, RootLost: true}, true},
-		"lost on an older member": {&pb.TreeState{Unfit: true, Held: 1, HeldWhat: "its directory cannot be used (no marker)"}, true},
 		"just back":               {&pb.TreeState{Held: 1, RootLost: true}, false},
 		"no steward, a path held": {&pb.TreeState{Unfit: true, Held: 1, HeldWhat: `"a.xml" (check)`}, false},
 	} {

@@ -16,11 +16,6 @@ import (
 // command only says how to read the command, and is never above the active one.
 const Format = 1
 
-// Newest is the newest format of release 67e5da0c.
-//
-// Deprecated: Use SupportedFormat, which follows the version of the program.
-const Newest = 4
-
 // UnattendedFormat is the format from which a cluster needs no person for deployments and for
 // machines that come and go. Nodes also wait for it before they change their disks in a way
 // that the previous release cannot read.
@@ -97,11 +92,6 @@ func (m *Machine) Ahead() uint32 {
 	defer m.mu.Unlock()
 	return m.ahead
 }
-
-// MaxFormat is the newest format of release 390fb1e5.
-//
-// Deprecated: Use SupportedFormat.
-const MaxFormat = 6
 
 // SupportedFormat returns the newest format that this build understands.
 func SupportedFormat() uint32 { return logformat.Max }

@@ -47,12 +47,6 @@ func (m *Machine) Removed(id cluster.NodeID) bool {
 	return m.removed[string(id)]
 }
 
-// SharesKnown reports whether the format of the log has mount reports and
-// stewards.
-func (m *Machine) SharesKnown() bool {
-	return feature(m.Format()) >= mountsFormat
-}
-
 // Shares returns the replicated state of the roots of a tree.
 func (m *Machine) Shares(name string) cluster.Shares {
 	m.mu.Lock()

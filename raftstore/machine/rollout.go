@@ -39,11 +39,6 @@ const (
 // RolloutAuthor is named as the person who has taken a change back.
 const RolloutAuthor = "rollout"
 
-// RolloutsKnown reports whether the format of the log has rollouts.
-func (m *Machine) RolloutsKnown() bool {
-	return feature(m.Format()) >= rolloutFormat
-}
-
 // rollOut begins a rollout with a commit that has rules, or adds the commit to the one that is
 // under way. The author gets the change at once, unless it has to leave the balancer first.
 func (s *state) rollOut(t *tree, c manifest.Commit, proposed *pb.Changeset) {

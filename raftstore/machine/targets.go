@@ -35,11 +35,6 @@ type targets struct {
 
 func (t *targets) clone() targets { return targets{byName: maps.Clone(t.byName), epochs: t.epochs} }
 
-// TargetsKnown reports whether the format of the log has targets.
-func (m *Machine) TargetsKnown() bool {
-	return feature(m.Format()) >= targetsFormat
-}
-
 // Targets lists the targets by name.
 func (m *Machine) Targets() []cluster.Target {
 	m.mu.Lock()

@@ -37,12 +37,6 @@ type Token struct {
 	UsedBy  []string // ids of the nodes that have joined with it
 }
 
-// RevocationKnown reports whether the format of the log has the revocation of
-// tokens.
-func (m *Machine) RevocationKnown() bool {
-	return feature(m.Format()) >= revocationFormat
-}
-
 // Tokens lists the tokens that still let a node in at a time, by id.
 func (m *Machine) Tokens(now int64) (open []Token) {
 	m.mu.Lock()

@@ -2,9 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
-	"go/parser"
-	"go/token"
 	"os"
 	"path/filepath"
 	"strings"
@@ -180,24 +177,6 @@ func TestMapBreaches(t *testing.T) {
 			t.Fatal(err)
 		}
 		expect(t, got, want)
-	}
-}
-
-func TestExportedDeclarationsNameNoMovableType(t *testing.T) {
-	for code, want := range map[string]string{
-		"type T struct{ F deletions.File }":           "deletions.File",
-		"func F(deletions.File) {}":                   "deletions.File",
-		"type T struct{ f deletions.File }":           "",
-		"func F(deploy.Record) { deletions.Judge() }": "",
-		"func (*t) F(deletions.File) {}":              "",
-	} {
-		const edits = module + "/internal/edits"
-		source := fmt.Sprintf("package p; import (%q; %q); %s", edits+"/deletions", edits+"/deploy", code)
-		file, err := parser.ParseFile(token.NewFileSet(), "", source, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		expect(t, exposedIn(file), want)
 	}
 }
 

@@ -62,11 +62,9 @@ func lint(dir string) (breaches []string, err error) {
 		func() ([]string, error) { return pureBreaches(pkgs) },
 		func() ([]string, error) { return guaranteeBreaches(dir, pkgs) },
 		func() ([]string, error) { return mapBreaches(dir) },
-		func() ([]string, error) { return exposureBreaches(pkgs) },
 		func() ([]string, error) { return sentenceBreaches(pkgs) },
 		func() ([]string, error) { return eagerCallBreaches(dir, pkgs) },
 		func() ([]string, error) { return kindBreaches(pkgs) },
-		func() ([]string, error) { return logBreaches(pkgs) },
 		func() ([]string, error) { return documentBreaches(dir) },
 	}
 	for _, rule := range rules {

@@ -74,12 +74,6 @@ func findingsOf(remarks []Remark) (out []status.Finding) {
 	return out
 }
 
-// Successor names the member that answers at the address of a silent one, "" if none does.
-func Successor(s status.Status, m status.MemberStatus) string { return diagnosis.Successor(s, m) }
-
-// AwaitsRollout reports whether a rollout has not reached the member with this name yet.
-func AwaitsRollout(s status.Status, member string) bool { return diagnosis.AwaitsRollout(s, member) }
-
 // wellText says what "well" means now. A member between two runs of resync is silent, so it is not called alive or current.
 func wellText(s status.Status) string {
 	running := lists.Filter(s.Members, func(m status.MemberStatus) bool { return !m.ResyncOnly })

@@ -19,7 +19,6 @@ import (
 
 func TestTheDoctorOfAnotherNodeNamesThirdNodesInAField(t *testing.T) {
 	const (
-		released = "On gw3, run `gatesync doctor`."
 		reworded = "Ask gw3 with `gatesync doctor`."
 		own      = "On failure, run `gatesync retry`."
 	)
@@ -30,7 +29,6 @@ func TestTheDoctorOfAnotherNodeNamesThirdNodesInAField(t *testing.T) {
 		named         map[string]remedy.Remedy
 		message, want string
 	}{
-		"older daemon":   {nil, released, released},
 		"reworded":       {map[string]remedy.Remedy{reworded: third}, reworded, reworded},
 		"no node at all": {map[string]remedy.Remedy{}, own, "On failure, run `gatesync retry --node gw2`."},
 	} {

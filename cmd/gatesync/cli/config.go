@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
@@ -81,15 +79,10 @@ func (a *app) printPendingSettings(s status.Settings) {
 	fmt.Fprint(a.textOut(), a.fromOtherNode(b.String()))
 }
 
-// settings asks the daemon. Without one, or if it is of an older version, the settings file
-// and the variables of this command count.
+// settings asks the daemon. Without one, the settings file and the variables of this command count.
 func (a *app) settings(ctx context.Context, reload bool) (s status.Settings, err error) {
 	s, err = client.Decode[status.Settings](a.ask().Settings(ctx, &pb.SettingsRequest{Reload: reload}))
-	old := grpcstatus.Code(err) == codes.Unimplemented
-	if old && reload {
-		return s, fmt.Errorf("the daemon has an older version, which cannot reload its settings: restart it (`%s`)", restartDaemon)
-	}
-	if reload || !old && !notRunning(err) {
+	if reload || !notRunning(err) {
 		return s, err
 	}
 	_, s.InForce, err = config.Explain(a.dataDir, config.Source{Environ: a.Environ})

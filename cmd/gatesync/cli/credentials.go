@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
@@ -18,9 +17,6 @@ import (
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
 )
-
-// secretFormatInterval is the time between attempts to set a secret while older members run.
-const secretFormatInterval = 5 * time.Second
 
 func secretFileFlag(cmd *cobra.Command, file *string) {
 	pathVar(cmd.Flags(), file, "secret-file", "file with the cluster's join secret (see 'gatesync secret')")
@@ -64,7 +60,7 @@ func (a *app) warnOfSecret(err error) {
 // returns when the cluster has accepted or refused it, or when ctx ends.
 func (a *app) offerSecret(ctx context.Context, secret transport.Secret) {
 	var put *pb.PutSecret
-	for said := false; !secret.IsZero(); {
+	for !secret.IsZero() {
 		var err error
 		if put == nil {
 			put, err = putSecret(ctx, a.ask(), secret)
@@ -73,20 +69,14 @@ func (a *app) offerSecret(ctx context.Context, secret transport.Secret) {
 			put.OnlyFirst = true
 			_, err = a.ask().SetSecret(ctx, put)
 		}
-		delay := daemonPollInterval
 		switch status.Code(err) {
 		case codes.OK:
 			return
 		case codes.PermissionDenied:
 			a.warnOfSecret(err)
 			return
-		case codes.FailedPrecondition:
-			if !said {
-				a.warnOfSecret(err)
-			}
-			said, delay = true, secretFormatInterval
 		}
-		if wait.For(ctx, delay) != nil {
+		if wait.For(ctx, daemonPollInterval) != nil {
 			return
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/checkup"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -94,9 +93,6 @@ func askDoctor(ctx context.Context, a *app, c pb.LocalClient) error {
 // remedyFromOtherNode is fromOtherNode for the remedy of a finding, which may begin with a command for a third node.
 func (a *app) remedyFromOtherNode(report checkup.Report, message string) string {
 	first, isNamed := report.Named[message]
-	if report.Named == nil {
-		first, isNamed = oldernode.NamedRemedy(message)
-	}
 	if !isNamed || a.otherNode == "" {
 		return a.fromOtherNode(message)
 	}

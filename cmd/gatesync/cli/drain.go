@@ -83,8 +83,7 @@ func (a *app) warnBeforeDrain(ctx context.Context, c pb.LocalClient, drainsAll b
 	if !drainsAll && diagnosis.LastReadyGateway(s) {
 		fmt.Fprintf(a.Stderr, "warning: %s is the last ready gateway. %s\n", s.Node.Name, noneReady)
 	}
-	listsBalancers := s.Node.Version == a.Version // an older daemon does not
-	if listsBalancers && len(s.Trees) > 0 && len(s.Balancers) == 0 {
+	if len(s.Trees) > 0 && len(s.Balancers) == 0 {
 		const format = "warning: %s knows of no load balancer that asks /serving or /readyz, so requests may still reach it (%s)\n"
 		fmt.Fprintf(a.Stderr, format, s.Node.Name, handover.Page)
 	}

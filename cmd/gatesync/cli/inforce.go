@@ -4,13 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strings"
-
-	"google.golang.org/grpc/codes"
-	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -26,32 +21,12 @@ func (a *app) configInForce(ctx context.Context) (config.Config, error) {
 // daemonConfig returns the settings with which a daemon runs, without the cluster's rules.
 func (a *app) daemonConfig(ctx context.Context, c pb.LocalClient) (cfg config.Config, err error) {
 	res, err := c.Settings(ctx, &pb.SettingsRequest{ConfigOnly: true})
-	switch {
-	case grpcstatus.Code(err) == codes.Unimplemented:
-		return a.load(nil)
-	case err != nil:
+	if err != nil {
 		return cfg, err
-	case len(res.GetConfig()) == 0:
-		return a.olderDaemonConfig(res)
 	}
 	if err := json.Unmarshal(res.GetConfig(), &cfg); err != nil {
 		return cfg, fmt.Errorf("the daemon's settings cannot be read; if it has another version, restart it: %w", err)
 	}
 	cfg.DataDir = a.dataDir // the daemon may have another working directory
 	return cfg, nil
-}
-
-// olderDaemonConfig returns the settings file with the limits of a daemon that lists its settings only as text.
-func (a *app) olderDaemonConfig(res *pb.SettingsResponse) (config.Config, error) {
-	var listed status.Settings
-	if err := json.Unmarshal(res.GetJson(), &listed); err != nil {
-		return config.Config{}, fmt.Errorf("the daemon's settings cannot be read: %w", err)
-	}
-	limits := map[string]string{}
-	for _, s := range listed.InForce {
-		if s.Key == "limit" || strings.HasPrefix(s.Key, "guard.") {
-			limits[s.Key] = s.Value
-		}
-	}
-	return a.load(limits)
 }

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"google.golang.org/grpc/codes"
-	grpcstatus "google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -25,9 +22,6 @@ func (a *app) showSettings(ctx context.Context, on nodeChoice, show func(*app, s
 			s, err = a.settings(ctx, false)
 		} else {
 			s, err = client.Decode[status.Settings](c.Settings(ctx, &pb.SettingsRequest{ForMember: true}))
-			if grpcstatus.Code(err) == codes.PermissionDenied {
-				return errors.New("an older version does not show its settings to other members: run the command there")
-			}
 		}
 		if err != nil {
 			return err

@@ -46,9 +46,6 @@ func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, er
 		return recovery{}, openErr
 	}
 	res, err := pb.NewRecoveryClient(daemonCalls{a}).Recover(ctx, &pb.RecoverRequest{Inspect: true})
-	if status.Code(err) == codes.Unimplemented { // an older daemon must be stopped
-		err = openErr
-	}
 	if err != nil {
 		return recovery{}, err
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatesync/gatesync/internal/base/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -46,10 +45,6 @@ some content.`,
 		if err != nil {
 			return err
 		}
-		if open := res.GetOpenTokens(); open > 0 {
-			fmt.Fprintf(a.Stderr, "%s created earlier can still be used, because members with an older version cannot revoke them: "+
-				"`gatesync token list` shows when they expire\n", text.Plural(int(open), "join token"))
-		}
 		if res.GetSecretRevoked() {
 			fmt.Fprintln(a.Stderr, "the join secret is revoked, so new nodes need another:", newSecretAdvice)
 		}
@@ -68,10 +63,7 @@ func (a *app) previewRemoval(ctx context.Context, c pb.LocalClient, req *pb.Remo
 	if err != nil {
 		return err
 	}
-	effects := []string{fmt.Sprintf("remove %s (%s)", req.GetNode(), res.GetId())}
-	if res.GetOpenTokens() == 0 {
-		effects = append(effects, "revoke all join tokens")
-	}
+	effects := []string{fmt.Sprintf("remove %s (%s)", req.GetNode(), res.GetId()), "revoke all join tokens"}
 	if res.GetSecretRevoked() {
 		effects = append(effects, "revoke the join secret")
 	}

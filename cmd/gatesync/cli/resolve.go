@@ -15,7 +15,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/edits/repair"
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -117,9 +116,7 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 				return err
 			}
 			res, err := c.Resolve(ctx, req)
-			if err != nil && oldernode.LacksPreview(err) {
-				return errors.New("nothing was done, because the daemon's version has no --dry-run: `gatesync held` lists the held changes")
-			} else if err != nil {
+			if err != nil {
 				return err
 			}
 			if res.GetResolved() > 0 || len(res.GetAffected()) > 0 {

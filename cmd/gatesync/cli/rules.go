@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -43,10 +41,7 @@ of some nodes. A node's own settings win over the cluster's rules.`,
 // readRules asks the daemon, and checks that the cluster has the tree, if one is named.
 func readRules(ctx context.Context, c pb.LocalClient, tree string, req *pb.RulesRequest) (*pb.RulesResponse, error) {
 	res, err := c.Rules(ctx, req)
-	switch {
-	case grpcstatus.Code(err) == codes.Unimplemented:
-		return nil, fmt.Errorf("the daemon has an older version, which has no rules for the cluster: restart it (`%s`)", restartDaemon)
-	case err == nil && tree != "" && !slices.Contains(res.GetTrees(), tree):
+	if err == nil && tree != "" && !slices.Contains(res.GetTrees(), tree) {
 		return nil, fmt.Errorf("the cluster has no tree %q; it has: %s", tree, strings.Join(res.GetTrees(), ", "))
 	}
 	return res, err

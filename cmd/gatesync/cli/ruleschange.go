@@ -200,8 +200,6 @@ func (a *app) changeRules(ctx context.Context, cmd *cobra.Command, c pb.LocalCli
 	switch {
 	case err != nil:
 		return usage(cmd, err)
-	case res.GetNotSettable() != "":
-		return errors.New(res.GetNotSettable())
 	}
 	preview, err := c.Rules(ctx, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{Preview: &pb.RuleSet{Tree: f.tree, Rules: after.Proto()}}})
 	if err != nil {

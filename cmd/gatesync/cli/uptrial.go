@@ -10,9 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	grpcstatus "google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
@@ -35,10 +32,6 @@ func (a *app) tryDaemon(ctx context.Context) (err error) {
 		return !daemonLost(err) || time.Now().After(retryUntil)
 	})
 
-	if grpcstatus.Code(err) == codes.Unimplemented || len(res.GetJson()) > 0 {
-		fmt.Fprintln(a.Stderr, "warning: the daemon has an older version, so the self-test could not run")
-		return nil
-	}
 	for _, line := range res.GetUntried() {
 		fmt.Fprintf(a.Stderr, "warning: %s; see `gatesync status`\n", text.Printable(line))
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	"github.com/gatesync/gatesync/internal/rollout/serving"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
@@ -231,7 +230,7 @@ func newJSONLostEdit(e *pb.LostEdit) jsonLostEdit {
 // appliedLine names the nodes that run the revision, apart from those that have its files and a failed hook.
 func appliedLine(res *pb.WaitResponse) string {
 	var well, refusing, caching, losing, failed []string
-	for _, n := range oldernode.Outcomes(res) {
+	for _, n := range res.GetNodes() {
 		switch {
 		case n.GetState() != pb.NodeOutcome_APPLIED:
 		case client.CachesStore(res, n.GetName()):

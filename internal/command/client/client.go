@@ -1,16 +1,12 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/transport"
 )
 
 // Client is a connection to the daemon of this machine.
@@ -31,18 +27,7 @@ type Client struct {
 
 // Status asks the daemon for its status.
 func Status(ctx context.Context, c pb.LocalClient) (status.Status, error) {
-	return readStatus(c.Status(ctx, &pb.StatusRequest{}))
-}
-
-// readStatus decodes the daemon's answer.
-func readStatus(res *pb.StatusResponse, err error) (status.Status, error) {
-	s, err := Decode[status.Status](res, err)
-	for i, m := range s.Members { // an older daemon sends only the sentences
-		s.Members[i].TimedOut = m.TimedOut || transport.TimedOut(errors.New(m.Error))
-		s.Members[i].Unwritable = m.Unwritable || oldernode.Unwritable(m.Stuck)
-		s.Members[i].TreeHeadline = cmp.Or(m.TreeHeadline, oldernode.TreeHeadline(m.Trees))
-	}
-	return s, err
+	return Decode[status.Status](c.Status(ctx, &pb.StatusRequest{}))
 }
 
 // Decode reads the JSON in the result of a call to a daemon.

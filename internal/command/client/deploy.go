@@ -69,10 +69,6 @@ func (c Client) DeployingTree(ctx context.Context) (string, error) {
 // BeginDeploy opens a deployment that lasts until CommitDeploy, AbortDeploy or its timeout.
 func (c Client) BeginDeploy(ctx context.Context, o DeployOptions) (Deployment, error) {
 	res, err := c.BeginDeployment(ctx, &pb.BeginDeploymentRequest{Header: o.header(), Attached: o.attached})
-	if err == nil && o.Guard && !res.GetCanGuard() {
-		o.ID = res.GetId()
-		return Deployment{}, c.abandon(ctx, o, errNoGuard)
-	}
 	return Deployment{o.Tree, res.GetId(), manifest.Revision(res.GetRevision()), time.Unix(0, res.GetDeadlineNs())}, err
 }
 
@@ -92,9 +88,6 @@ func (c Client) CommitDeploy(ctx context.Context, o DeployOptions) (Result, erro
 	}
 	commit, err := c.OneCommit(ctx, o.Tree, res.Revision)
 	res.Changes = commit.Changes
-	for _, ch := range res.Changes { // an older daemon sends no content
-		res.Content[ch.Path] = ch.New
-	}
 	if err != nil {
 		err = fmt.Errorf("revision %d is committed, but it is unknown which nodes have it: %w", res.Revision, err)
 	}

@@ -2,19 +2,13 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
-	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
-
-var errNoGuard = errors.New("the daemon is too old for --guard: restart it with this version, or omit the flag")
 
 // guardError says why the deletion guard has refused a deployment.
 type guardError string
@@ -31,9 +25,6 @@ func (c Client) requestCommit(ctx context.Context, o DeployOptions) (*pb.CommitD
 	}
 	large := grpc.MaxCallRecvMsgSize(math.MaxInt32)
 	answer, err := commit(ctx, &pb.CommitDeploymentRequest{Header: o.header(), Id: o.ID, StopIfEmpty: true}, large)
-	if o.Guard && status.Code(err) == codes.Unimplemented {
-		return nil, cluster.NotCommitted(errNoGuard)
-	}
 	if !answer.GetStoppedEmpty() {
 		return answer, err
 	}

@@ -13,7 +13,7 @@ type OverviewSource struct{ pb.LocalClient }
 
 // Status implements overview.Source.
 func (d OverviewSource) Status(ctx context.Context) (status.Status, error) {
-	return readStatus(d.LocalClient.Status(ctx, &pb.StatusRequest{LastHour: true}))
+	return Decode[status.Status](d.LocalClient.Status(ctx, &pb.StatusRequest{LastHour: true}))
 }
 
 // Held implements overview.Source.

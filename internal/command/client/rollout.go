@@ -45,9 +45,6 @@ func (c Client) rolloutEnd(
 	switch end := res.GetRolloutOutcome(); {
 	case err != nil, end.GetComplete():
 		return nil, res.GetUntested(), err
-	case end == nil:
-		back, err = c.repeatRolloutWait(ctx, req)
-		return back, nil, err
 	case end.GetTakenBackBy() != 0:
 		return &manifest.Commit{Revision: manifest.Revision(end.GetTakenBackBy()), Message: end.GetMessage()}, nil, nil
 	}

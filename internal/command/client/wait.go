@@ -127,9 +127,6 @@ func describeCanaryWait(res *pb.WaitResponse) string {
 func (c Client) Await(ctx context.Context, req *pb.WaitRequest) (*pb.WaitResponse, error) {
 	defer c.reportWaiting(ctx, req, false)()
 	res, err := c.Wait(ctx, req)
-	if err == nil && res.GetRolloutOutcome() == nil {
-		err = c.addOutcomes(ctx, req.GetTree(), res)
-	}
 	if err == nil {
 		c.addWaysBackToWait(ctx, res)
 	}

@@ -30,24 +30,29 @@ func (d fixedDaemon) Status(context.Context, *pb.StatusRequest, ...grpc.CallOpti
 }
 
 func TestWaitAndPublishJudgeAlike(t *testing.T) {
-	gw1, gw2, some := []string{"gw1"}, []string{"gw2"}, []string{"a sentence"}
-	failed := []*pb.NodeHooks{{Node: "gw1", Tree: "server", Runs: []*pb.HookRun{{Hook: "apply"}}}}
 	typed := func(reason pb.NodeOutcome_Reason) *pb.WaitResponse {
 		return &pb.WaitResponse{RolloutOutcome: &pb.RolloutOutcome{Complete: true}, Nodes: []*pb.NodeOutcome{
 			{Name: "gw1", State: pb.NodeOutcome_APPLIED, Reason: reason}, {Name: "gw2", State: pb.NodeOutcome_HELD, Reason: pb.NodeOutcome_GUARD},
 		}}
 	}
+	beside := func(state pb.NodeOutcome_State) *pb.WaitResponse {
+		res := typed(pb.NodeOutcome_NONE)
+		res.Nodes[1] = &pb.NodeOutcome{Name: "gw2", State: state}
+		return res
+	}
+	late, takenBack := beside(pb.NodeOutcome_LATE), beside(pb.NodeOutcome_OFFLINE)
+	late.Late, late.Nodes[0].Reason = []string{"gw2"}, pb.NodeOutcome_HOOK_FAILED
+	takenBack.Rollout, takenBack.RolloutOutcome = "taken back", &pb.RolloutOutcome{}
+
 	for name, c := range map[string]struct {
 		answer *pb.WaitResponse
 		want   string
 	}{
-		"held":                   {typed(pb.NodeOutcome_NONE), ErrHeld.Error()},
-		"held and failed":        {typed(pb.NodeOutcome_HOOK_FAILED), "a hook has failed"},
-		"older, offline":         {&pb.WaitResponse{Applied: gw1, Dead: gw2}, "<nil>"},
-		"older, held":            {&pb.WaitResponse{Applied: gw1, Held: some}, ErrHeld.Error()},
-		"older, held and failed": {&pb.WaitResponse{Applied: gw1, Held: some, Failed: some, Hooks: failed}, "a hook has failed"},
-		"older, late":            {&pb.WaitResponse{Applied: gw1, Late: gw2, Failed: some, Hooks: failed}, "within 1s"},
-		"older, taken back":      {&pb.WaitResponse{Applied: gw1, Dead: gw2, Rollout: "taken back"}, "taken back"},
+		"held":            {typed(pb.NodeOutcome_NONE), ErrHeld.Error()},
+		"held and failed": {typed(pb.NodeOutcome_HOOK_FAILED), "a hook has failed"},
+		"offline":         {beside(pb.NodeOutcome_OFFLINE), "<nil>"},
+		"late":            {late, "within 1s"},
+		"taken back":      {takenBack, "taken back"},
 	} {
 		daemon, o := Client{LocalClient: fixedDaemon{answer: c.answer}}, CommitOptions{Wait: "live", Timeout: time.Second}
 		res, waitErr := daemon.Await(t.Context(), &pb.WaitRequest{})

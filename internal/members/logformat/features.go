@@ -2,9 +2,6 @@ package logformat
 
 import "strings"
 
-// Quiet is the format of the first release that knows hooks.quiet, hooks.skip_unread and `probe sites`.
-const Quiet = 8
-
 // CommitLocks is the format from which a commit names the locks that its author's node held.
 const CommitLocks = 8
 
@@ -13,9 +10,6 @@ const Retries = 8
 
 // TreeEnds is the format from which members name their trees, and a tree ends when its last node removes it.
 const TreeEnds = 8
-
-// Masks is the format from which an entry may have manifest.ExactMask.
-const Masks = 8
 
 // Handover is the format from which gateways leave the balancer for a release. From it on, fields say that a rollout
 // waits at its canary, and which releases a commit takes back alone.

@@ -21,8 +21,6 @@ import (
 const (
 	// parentInterval is how often a node checks whether it has another parent.
 	parentInterval = time.Second
-	// oldParentInterval is how often an observer asks a parent of an older version again.
-	oldParentInterval = time.Minute
 	// answerTimeout is how long an observer may take to begin its answer.
 	answerTimeout = 10 * time.Second
 )
@@ -191,14 +189,9 @@ func (s *memberService) Answer(stream grpc.BidiStreamingServer[pb.RemoteAnswer, 
 func (r *Router) attendParents(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	var oldParent cluster.NodeID
-	var askedOld time.Time
 	for {
-		parent, ok := r.cfg.Parent()
-		if ok && (parent != oldParent || time.Since(askedOld) > oldParentInterval) {
-			if err := r.attend(ctx, parent, &calls); status.Code(err) == codes.Unimplemented {
-				oldParent, askedOld = parent, time.Now()
-			}
+		if parent, ok := r.cfg.Parent(); ok {
+			_ = r.attend(ctx, parent, &calls) // the hellos report a parent that cannot be reached
 		}
 		if wait.For(ctx, periodic.UntilNext(parentInterval)) != nil {
 			return

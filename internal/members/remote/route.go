@@ -68,7 +68,7 @@ func (r *Router) send(ctx context.Context, next cluster.NodeID, call *pb.RemoteC
 	case err == nil, ctx.Err() != nil, code == codes.FailedPrecondition:
 		return err
 	case code == codes.Unimplemented:
-		return notBegun("%s runs an older version, which takes no commands from other nodes: upgrade it, or run the command there",
+		return notBegun("%s runs an older version, which does not know this command: upgrade it",
 			r.nameOf(next))
 	case code == codes.Unavailable && len(status.Convert(err).Details()) == 0:
 		return status.Errorf(codes.Aborted, "the connection to %s was lost, so the outcome is not known",

@@ -282,9 +282,6 @@ const (
 	// a rollout is being reverted
 	// Remedy: Wait. `gatesync rollout status` says what has failed.
 	RolloutReverting Code = "rollout-reverting"
-	// rollouts have no effect until all members are upgraded
-	// Remedy: [Upgrade](../installing.md#upgrade) the members that the finding names.
-	RolloutDisabled Code = "rollout-disabled"
 	// a change failed on its first gateway in the last day, and is kept in the history
 	// Remedy: Make the change again without the mistake. If it had none, run the `gatesync revert` command that the finding prints.
 	ChangeTakenBack Code = "change-taken-back"
@@ -436,7 +433,6 @@ var table = map[Code]Traits{
 	RolloutPaused:          {Scope: OfCluster, Alert: "GatesyncRolloutPaused"},
 	RolloutWaits:           {Scope: OfCluster},
 	RolloutReverting:       {Scope: OfCluster},
-	RolloutDisabled:        {Scope: OfCluster},
 	ChangeTakenBack:        {Scope: OfCluster, Alert: "GatesyncTakenBack"},
 	SitesDown:              {Scope: Local},
 	GatewaysBroken:         {Scope: OfCluster, Alert: "GatesyncHookFailed"},

@@ -131,7 +131,8 @@ func clusterScenarios() []scenario {
 		{"a hello took a moment", clocks(-3*time.Second, 0), nil, "", ""},
 		{"two voters and an observer", func(s *status.Status) { s.Voters = 2 }, []Code{TwoVoters}, "--witness", ""},
 		{"the third voter is joining", func(s *status.Status) { s.Voters, s.Members[2].Role = 2, "nonvoter" }, nil, "", ""},
-		{"old format", func(s *status.Status) { s.Format.Waits = []string{"gw3"} }, []Code{OldFormat}, "Upgrade gatesync on gw3", ""},
+		{"old format", func(s *status.Status) { s.Format = waitingAt(9) }, []Code{OldFormat}, "Upgrade gatesync on gw3", ""},
+		{"too old a format", func(s *status.Status) { s.Format = waitingAt(8) }, []Code{OldFormat}, "commits no changes", ""},
 	}
 }
 
@@ -179,7 +180,6 @@ func treeScenarios() []scenario {
 		{"a rollout", all(behind, rolloutIn(running)), []Code{RolloutRunning},
 			"7 to 8 is running\nThe change has reached 1 of 2 nodes (gw1)", ""},
 		{"paused", rolloutIn(status.RolloutStatus{From: 8, To: 8, State: "paused", Why: "500"}), []Code{RolloutPaused}, "8 is paused\n500", ""},
-		{"no rollouts yet", tree(func(t *status.TreeStatus) { t.RolloutNeeds = []string{"gw2"} }), []Code{RolloutDisabled}, "on gw2", ""},
 		{"held", tree(func(t *status.TreeStatus) { t.Held = 45 }), []Code{PathsHeld}, "tree server: 45 paths held", ""},
 		{"rejected", tree(func(t *status.TreeStatus) { t.Rejected = 1 }), []Code{PathsRejected}, "rejected 1 file", ""},
 		{"conflicts", tree(func(t *status.TreeStatus) { t.Conflicts = 2 }), []Code{Conflicts}, "2 edits lost a conflict", ""},
@@ -312,8 +312,9 @@ func TestOnlyCommandsForThisNodeNameItsDataDirectory(t *testing.T) {
 		f[1].On != "" {
 		t.Errorf("%+v", f)
 	}
-	s.Members[1].Format = remoteFormat - 1 // it takes no commands from here
-	if f := Diagnose(s, testTime()); f[1].Command != "gatesync held" || f[1].On != "gw2" {
+	isTypedThere := func(f Finding) bool { return f.Command == "gatesync held" && f.On == "gw2" }
+	s.Members[1].OneWay = "no answer" // it takes no commands from here
+	if f := Diagnose(s, testTime()); !slices.ContainsFunc(f, isTypedThere) {
 		t.Errorf("%+v", f)
 	}
 }
@@ -344,4 +345,9 @@ func headings(findings []Finding) (all string) {
 		all += s.Heading
 	}
 	return all
+}
+
+// waitingAt returns the state of a log whose next format waits for gw3.
+func waitingAt(active uint32) status.FormatStatus {
+	return status.FormatStatus{Active: active, Newest: active + 1, Waits: []string{"gw3"}}
 }

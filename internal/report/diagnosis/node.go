@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/members/minversion"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -177,13 +178,25 @@ func (d *diagnoser) cluster() {
 			})
 		}
 	}
-	if f := s.Format; len(f.Waits) > 0 {
-		d.add(Finding{
-			Code: OldFormat, Severity: Warning,
-			Title:  fmt.Sprintf("the cluster still uses log format %d, and this version knows format %d", f.Active, f.Newest),
-			Advice: "Upgrade gatesync on " + strings.Join(f.Waits, ", ") + ". The cluster then changes the format by itself.",
-		})
+	d.oldFormat(s.Format)
+}
+
+// oldFormat names the members for which the next format of the log waits.
+func (d *diagnoser) oldFormat(f status.FormatStatus) {
+	if len(f.Waits) == 0 {
+		return
 	}
+
+	finding := Finding{
+		Code: OldFormat, Severity: Warning,
+		Title:  fmt.Sprintf("the cluster still uses log format %d, and this version knows format %d", f.Active, f.Newest),
+		Advice: "Upgrade gatesync on " + strings.Join(f.Waits, ", ") + ". The cluster then changes the format by itself.",
+	}
+	if f.Active < minversion.Format {
+		finding.Severity = Problem
+		finding.Detail = "This node commits no changes in that format. Remove a member that will not return."
+	}
+	d.add(finding)
 }
 
 // share says why content does not travel over the share.

@@ -7,12 +7,8 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/remedy"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/members/oldernode"
 	"github.com/gatesync/gatesync/node/status"
 )
-
-// remoteFormat is the log format of the first version that takes commands from other members.
-const remoteFormat = 5
 
 var dataDirFlag = regexp.MustCompile(` --data-dir (?:'[^']*'|\\.|[^\s'\\])+`)
 
@@ -24,8 +20,7 @@ type Elsewhere struct {
 
 // remedy returns a remedy of the other node as it is typed here. If the command needs that machine, the result names it.
 func (e Elsewhere) remedy(r remedy.Remedy) remedy.Remedy {
-	isForReporter := r.IsForReporter() || oldernode.IsForReporter(r)
-	if !isForReporter || r.Reach() == remedy.NewMachine {
+	if !r.IsForReporter() || r.Reach() == remedy.NewMachine {
 		return r
 	}
 	if r.Reach() == remedy.OwnMachine {
@@ -114,7 +109,6 @@ func MemberText(s status.Status, member, message string) string {
 // takesCommands reports whether --node reaches the member with this name.
 func takesCommands(s status.Status, member string) bool {
 	return slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool {
-		older := m.Format > 0 && m.Format < remoteFormat
-		return m.Name == member && m.Alive && m.OneWay == "" && !older
+		return m.Name == member && m.Alive && m.OneWay == ""
 	})
 }

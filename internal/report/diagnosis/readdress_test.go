@@ -13,7 +13,6 @@ func TestAdviceOfAnotherNodeIsTypedHere(t *testing.T) {
 	const here = " --data-dir '/srv/my data'`"
 	for message, want := range map[string]string{
 		"see `gatesync held` on that node":                 "see `gatesync held --node gw2" + here,
-		"`gatesync hold --end` there ends that":            "`gatesync hold --end --node gw2" + here + " ends that",
 		"Run `gatesync restore --data-dir '/a b' x`.":      "Run `gatesync restore x --node gw2" + here + ".",
 		"Run `gatesync held --node gw3 --data-dir /a`.":    "Run `gatesync held --node gw3" + here + ".",
 		"`gatesync rollout --data-dir /a` says why":        "`gatesync rollout" + here + " says why",

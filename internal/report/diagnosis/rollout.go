@@ -17,12 +17,6 @@ const nodeWaiting = "waiting"
 
 // rollouts describes the changes of a tree that not all nodes have yet.
 func (d *diagnoser) rollouts(t status.TreeStatus) (out []Finding) {
-	if len(t.RolloutNeeds) > 0 {
-		out = append(out, Finding{
-			Code: RolloutDisabled, Severity: Warning, Title: "its rollout has no effect, so all nodes take a change at once",
-			Advice: "Upgrade gatesync on " + strings.Join(t.RolloutNeeds, ", ") + ".",
-		})
-	}
 	turns := turnsIn(d.status, t.Name)
 	for _, r := range d.status.Rollouts {
 		if r.Tree == t.Name {

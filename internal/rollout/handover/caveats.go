@@ -83,7 +83,7 @@ func (m Member) assumption() string {
 		names := lists.AppendNew(nil, lists.Map(estimated, Asker.String)...)
 		return "gatesync takes " + text.Some(names, maxNamed) + " for a load balancer, and estimates when that drops a gateway. " + remedy
 	case len(m.Askers) == 0 && m.Slowest > 0:
-		return "the version of " + m.Name + " estimates when its balancers drop it. To end that, upgrade it"
+		return m.Name + " has not named its balancers, so gatesync estimates when they drop it"
 	}
 	return ""
 }

@@ -23,8 +23,8 @@ type Member struct {
 	Standing turn.Standing
 	Slowest  time.Duration // see turn.Slowest
 	Declared time.Duration // see turn.LongestNeed
-	Askers   []Asker       // empty if its version does not tell
-	Clients  []string      // see turn.Balancers.Clients
+	Askers   []Asker
+	Clients  []string // see turn.Balancers.Clients
 
 	Polls     bool // it has a gateway that finds its files by itself
 	Opening   bool // its daemon has yet to open the tree
@@ -118,7 +118,6 @@ const (
 	NobodyAsks   = noChecks + ". " + Page + " has a recipe for each balancer, also for nginx, which makes no checks"
 	NoOther      = "no other gateway is in the balancer"
 	OneDirectory = "all gateways share one directory"
-	OlderMembers = "some members run an older version"
 	InPlace      = "a deployment writes directly into the directory of this node's gateway"
 )
 

@@ -137,7 +137,7 @@ func TestOnlyASlowAskerIsNamed(t *testing.T) {
 	} {
 		s := release(2)
 		takeOut(turn.Leaving)(s)
-		s.Members[0].Slowest = every
+		s.Members[0].Askers = []Asker{{Basis: turn.Estimated, Interval: every}}
 		if step, why := s.StepOf(s.Members[0]); step != Leaving || why != want {
 			t.Errorf("with a check every %s it is %s, because %q", every, step, why)
 		}

@@ -89,10 +89,7 @@ func (m Member) whySlow() string {
 		return "open connections still reach " + m.Name + ", and get up to " + text.Span(turn.MaxLinger)
 	}
 
-	slowest := m.Slowest // an older version names no askers
-	if len(m.Askers) > 0 {
-		slowest = 0
-	}
+	var slowest time.Duration
 	for _, a := range m.estimatedAskers() {
 		slowest = max(slowest, a.Interval)
 	}

@@ -116,7 +116,7 @@ func DespiteDrain(t *pb.TreeState) Condition {
 		return Condition(told)
 	}
 
-	// An older version tells only the results of its hooks.
+	// Nothing has told the condition, so the results of the hooks count.
 	failure := t.GetGateway().GetFailure()
 	switch {
 	case failure.GetStopped() && !failure.GetByChange():

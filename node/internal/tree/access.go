@@ -6,9 +6,7 @@ import (
 	"github.com/gatesync/gatesync/internal/edits/rules"
 	"github.com/gatesync/gatesync/internal/edits/treelink"
 	"github.com/gatesync/gatesync/internal/host/access"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // accessPolicy returns a function that reads a tree's policy from the log itself, so the policy is never older than
@@ -26,16 +24,12 @@ func (n *Node) accessPolicy(tree string) func() access.Policy {
 			last.Store(known)
 		}
 		policy := known.policy
-		policy.Supported = n.Log.Format() >= machine.AccessFormat
-		policy.Masks = n.Log.Format() >= logformat.Masks
+		policy.Supported, policy.Masks = true, true
 		return policy
 	}
 }
 
 // linkedTrees returns the trees into which the replicated links of a tree can lead.
 func (n *Node) linkedTrees(tree string) treelink.Dirs {
-	if n.Log.Format() < machine.AccessFormat {
-		return nil
-	}
 	return treelink.Connected(n.Trees.Wanted(), tree)
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -28,9 +26,6 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 	for {
 		t, known := lists.Find(n.Log.Trees(), func(t machine.TreeInfo) bool { return t.Name == name })
 		if known {
-			if err := n.awaitFormat(ctx); err != nil {
-				return mine, err
-			}
 			agreed := datadir.TreeFile{
 				Name: name, ID: t.ID, Generation: t.Generation,
 				Made: strings.HasSuffix(t.ID, mine.ID) && !mine.Returned, Returned: mine.Returned,
@@ -64,24 +59,6 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 		}
 	}
 }
-
-// awaitFormat waits while the leader is about to raise the log to the format in which trees need no
-// marker file. Otherwise the first tree of a new cluster would have one for a moment.
-func (n *Node) awaitFormat(ctx context.Context) error {
-	waiting, cancel := context.WithTimeout(ctx, formatTimeout)
-	defer cancel()
-	older := func(m cluster.Member) bool { return m.Format < machine.UnattendedFormat }
-	decided := func() bool {
-		return n.Log.Format() >= machine.UnattendedFormat || slices.ContainsFunc(n.Log.Members(), older)
-	}
-	if await.Watch(waiting, n.Log.Watch, decided) != nil {
-		return ctx.Err() // nil after the timeout
-	}
-	return nil
-}
-
-// formatTimeout bounds awaitFormat. A tree that gets a marker file after that loses it later.
-const formatTimeout = 10 * time.Second
 
 // agreePause returns the pause before the next attempt to propose a tree. It is longer
 // after a refusal, because each refused command still takes room in the log.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/internal/state/treestate"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -22,7 +21,7 @@ func (g *Group) Announce(ctx context.Context) {
 	g.announcing.Lock()
 	defer g.announcing.Unlock()
 	n, self := &g.node, string(g.node.File.Node)
-	if n.Visit || n.DryRun || n.Log.Format() < logformat.TreeEnds || !n.Members.LogRead() || !n.Log.Quorum() {
+	if n.Visit || n.DryRun || !n.Members.LogRead() || !n.Log.Quorum() {
 		return
 	}
 	said := n.Log.TreesOf(self)

@@ -48,7 +48,7 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, pa
 			return nil
 		}
 		refused, ok := errors.AsType[*machine.OutcomeError](err)
-		if errors.Is(err, errNoRules) || ok && refused.Code != machine.CodeRules {
+		if ok && refused.Code != machine.CodeRules {
 			n.Logger.Warn("a new tree begins without rules: set access and guard.max_delete.count", "tree", f.Name, "err", err)
 			return nil
 		}
@@ -58,12 +58,7 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, pa
 	}
 }
 
-var errNoRules = errors.New("the format of the cluster's log is too old for rules")
-
 func (n *Node) putRules(ctx context.Context, tree string, set rules.Set, replaced *pb.RuleSet, id string) error {
-	if n.Log.Format() < machine.UnattendedFormat {
-		return errNoRules
-	}
 	put := &pb.PutRules{Tree: tree, Rules: set.Proto(), Expected: replaced.GetVersion(), Author: "gatesync", Node: n.File.Name, Id: id}
 	return machine.Commit(ctx, n.Log, 5*time.Second, &pb.Command{Do: &pb.Command_PutRules{PutRules: put}})
 }

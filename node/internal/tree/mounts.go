@@ -2,7 +2,6 @@ package tree
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -55,13 +54,8 @@ func (t *treeMounts) Removed(id cluster.NodeID) bool {
 	return known && time.Since(since) >= strangerTimeout
 }
 
-var errOldFormat = errors.New("not every member understands shared mounts yet: `gatesync status` names those that are to be upgraded")
-
-// Say proposes this node's view of its mount. It fails while the format of the log is too old for that.
+// Say proposes this node's view of its mount.
 func (t *treeMounts) Say(ctx context.Context, g cluster.MountReport) error {
-	if !t.SharesKnown() {
-		return errOldFormat
-	}
 	out, err := t.Do(ctx, &pb.Command{Do: &pb.Command_PutSighting{PutSighting: machine.FromSighting(t.tree, g)}})
 	if err != nil {
 		return err

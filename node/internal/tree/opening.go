@@ -25,7 +25,6 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/trees"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -221,7 +220,7 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 	w := worktree.Config{
 		Tree: t.Name, ClusterID: n.File.Cluster, TreeID: f.ID,
 		Generation: f.Generation, Since: f.KeepFrom, Aside: f.Returned, Joiner: !f.Made, Edits: edits,
-		Unmarked: func() bool { return n.Log.Format() >= machine.UnattendedFormat }, KeepMarker: t.Storage == syncer.StorageDirect,
+		Unmarked: func() bool { return true }, KeepMarker: t.Storage == syncer.StorageDirect,
 		Blobs: n.Blobs, Ignore: ignore, Reserve: int64(n.Fixed.FreeReserve),
 		Evidence:  evidenceOf(cmp.Or(n.Fixed.GatewayRole, n.File.GatewayRole), edits),
 		InHistory: p.mounts.InHistory, Host: n.Host, BootID: n.BootID, Logger: n.Logger,

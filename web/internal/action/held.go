@@ -9,9 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
@@ -55,7 +52,7 @@ func (p Planner) held(ctx context.Context, r Request) (Plan, error) {
 	if r.Verb == "restore" && len(scope) == 0 && slices.ContainsFunc(items, func(it *pb.HeldItem) bool { return it.GetChange() == "add" }) {
 		// The plan names each path, so the daemon would not take it for a restore of everything.
 		res, err := daemon.Resolve(ctx, &pb.ResolveRequest{Action: repair.Preview + r.Verb, Tree: tree})
-		if err != nil && status.Code(err) != codes.InvalidArgument { // an older version has no dry run
+		if err != nil {
 			return Plan{}, err
 		}
 		if len(res.GetFailed()) > 0 {

@@ -63,7 +63,7 @@ func RulesOnDisk(root, preset string, patterns []string) (*manifest.Ignore, erro
 func PreviewJoin(ctx context.Context, o Options) (all []Preview, err error) {
 	for _, via := range o.Members {
 		all, err = previewVia(ctx, o, via)
-		if isTemporary(err) || status.Code(err) == codes.Unimplemented {
+		if isTemporary(err) {
 			err = fmt.Errorf("%w: %w", ErrNoListing, err)
 		}
 		if !errors.Is(err, ErrNoListing) {
@@ -188,9 +188,6 @@ func (l lister) files(ctx context.Context, t *config.Tree) (map[manifest.Path]ma
 			return nil, err
 		}
 		listing := res.GetListing()
-		if listing == nil {
-			return nil, fmt.Errorf("%w, because that member has an older version", ErrNoListing)
-		}
 		for _, f := range listing.GetFiles() {
 			after = f.GetPath()
 			if files[manifest.Path(after)], err = proto.ToEntry(f.GetEntry()); err != nil {

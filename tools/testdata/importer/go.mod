@@ -1,3 +1,0 @@
-module example.com/importer
-
-go 1.26.0
