@@ -12,9 +12,6 @@ PROGRAM     ?= bin/gatesync
 TOOLS       := $(CURDIR)/.tools
 # The name depends on the pinned versions, not on the age of a file, so that a fresh clone can reuse the tools.
 TOOLS_STAMP := $(TOOLS)/stamp-$(firstword $(shell cat tools/go.mod tools/go.sum | cksum))
-# The last release, and the earlier ones whose Go API is promised. integration/release_test.go lists all releases.
-RELEASE     := 8e728c14f2023595776014118c5302414034283b
-EARLIER     := c156743f3c3f176e36300e3ca6b2736ca3ad139e 700aa5aea3e716c3a0ba25cadc9489709673b8f3 9695d99d41cb675965d61a26aed984206a85a8a8 d6a463f43c2c3244ef0a07fc9ba4ee9abbd0afd7 5d4a65de4419274e785702ae228c4418a4b74014 390fb1e5da5abdcb4c981b1c51362b80ced2c296 67e5da0caaa46e1c39a00c064fe0d926fa20147d
 # golangci-lint is installed by its own go.mod, so that its many dependencies stay out of tools/go.mod.
 GOLANGCI_VERSION := v2.12.2
 GOLANGCI    := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
@@ -30,7 +27,7 @@ export WAITING ?= 4
 .PHONY: build packages image image-nginx demo docs screenshots proto tools linters-from-conda clean bench bench-release bench-smoke bench-nfs
 .PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-apim test-integrator test-kubernetes cover
 .PHONY: replay twin fuzz soak soak-steps soak-sim soak-virtual soak-stories soak-properties soak-fuzz soak-churn soak-procs soak-tree
-.PHONY: check tidy fmt vet staticcheck golangci lint test-names actionlint apidiff apidiff-all proto-check vuln reproducible
+.PHONY: check tidy fmt vet staticcheck golangci lint test-names actionlint proto-check vuln reproducible
 
 build: ## one static binary: bin/gatesync
 	go build -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/gatesync
@@ -165,7 +162,7 @@ bench-nfs: ## the figures of a shared mount, in a guest kernel; GATESYNC_LONG=1 
 	GATESYNC_NFS_MUST=1 go test -v -count=1 -timeout 30m -run '^$$' -bench . $(TESTFLAGS) ./integration/nfs
 
 check: VULN_DATABASE = optional
-check: tidy fmt vet staticcheck golangci lint test-names actionlint apidiff proto-check reproducible vuln ## all checks of the source
+check: tidy fmt vet staticcheck golangci lint test-names actionlint proto-check reproducible vuln ## all checks of the source
 
 tidy:
 	go mod tidy -diff
@@ -201,13 +198,6 @@ test-names: ## each test has a known size, and each pattern of tests matches one
 
 actionlint: $(ACTIONLINT) ## the GitHub workflows, and their scripts if shellcheck is installed
 	$(ACTIONLINT) .github/workflows/*.yml
-
-# The last release has kept the API of the earlier ones, so it stands for them. Reading one release costs as much as compiling it.
-apidiff: tools ## the exported Go API of the last release still works, and tools/api-additions.txt lists the new names
-	@tools/apicheck $(TOOLS) $(RELEASE)
-
-apidiff-all: tools ## the same for each release
-	@tools/apicheck $(TOOLS) $(RELEASE) $(EARLIER)
 
 proto: tools ## generate the protobuf code anew
 	tools/protogen $(TOOLS)
