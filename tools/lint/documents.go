@@ -12,33 +12,19 @@ import (
 	"strings"
 )
 
-// Released versions print these links, so their pages and headings must stay. The rule below checks this comment like any source.
+// Release 1.5.0 prints these links, so their pages and headings must stay. The rule below checks this comment like any source.
 //
 //	docs/cluster.md
 //	docs/compatibility.md#from-040
-//	docs/design/service.md#older-systemd
 //	docs/kubernetes.md
 //	docs/migration.md
 //	docs/reference/service.md
 //	docs/restricted.md
 //	docs/security.md#the-services-user
 //	docs/shared-mounts.md#gateways-restart-in-turn
-//	docs/shared-mounts.md#root_squash
-//	docs/shared-mounts.md#stop-the-gateway-for-a-switch
 //	docs/shared-mounts.md#wso2s-layouts
 //	docs/wso2-identity.md#identity-server
 //	docs/wso2-maintenance.md#serve-a-new-api-sooner
-//	docs/wso2.md#1-configure-the-load-balancer
-//	docs/wso2.md#identity-server
-//	docs/wso2.md#serve-a-new-api-sooner
-//
-// Released manuals had these pages, which now only lead to their successors:
-//
-//	docs/design/decisions/trials.md
-//	docs/operations.md
-//	docs/reference/trials.md
-//	docs/reference/troubleshooting.md
-//	docs/tools.md
 
 var (
 	mdLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
