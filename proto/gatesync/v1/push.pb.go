@@ -53,8 +53,9 @@ type PushHello struct {
 	Copy  *PushCopy     `protobuf:"bytes,40,opt,name=copy,proto3" json:"copy,omitempty"` // only from `gatesync rsync`
 	// The ignore rules of the source's trees alone. The target deletes no path that they ignore.
 	SourceRules   []*PushTarget `protobuf:"bytes,41,rep,name=source_rules,json=sourceRules,proto3" json:"source_rules,omitempty"`
-	Format        uint32        `protobuf:"varint,60,opt,name=format,proto3" json:"format,omitempty"` // the newest log format that the program understands; 0 up to 1.5.0
-	Sender        *PushSender   `protobuf:"bytes,42,opt,name=sender,proto3" json:"sender,omitempty"`  // not needed for a cluster
+	Format        uint32        `protobuf:"varint,60,opt,name=format,proto3" json:"format,omitempty"`                                   // the newest log format that the program understands; 0 up to 1.5.0
+	Sender        *PushSender   `protobuf:"bytes,42,opt,name=sender,proto3" json:"sender,omitempty"`                                    // not needed for a cluster
+	DeleteChosen  bool          `protobuf:"varint,1500,opt,name=delete_chosen,json=deleteChosen,proto3" json:"delete_chosen,omitempty"` // a person has named the policy in delete; otherwise it is the default
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -283,6 +284,13 @@ func (x *PushHello) GetSender() *PushSender {
 		return x.Sender
 	}
 	return nil
+}
+
+func (x *PushHello) GetDeleteChosen() bool {
+	if x != nil {
+		return x.DeleteChosen
+	}
+	return false
 }
 
 // PushSender says who pushes, so that the target can tell the files of several senders apart.
@@ -1652,7 +1660,7 @@ var File_gatesync_v1_push_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xd9\x06\n" +
+	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xff\x06\n" +
 	"\tPushHello\x12\x1e\n" +
 	"\n" +
 	"root_umask\x18\xdc\x06 \x01(\rR\trootUmask\x12\x1a\n" +
@@ -1685,7 +1693,8 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\x04copy\x18( \x01(\v2\x15.gatesync.v1.PushCopyR\x04copy\x12:\n" +
 	"\fsource_rules\x18) \x03(\v2\x17.gatesync.v1.PushTargetR\vsourceRules\x12\x16\n" +
 	"\x06format\x18< \x01(\rR\x06format\x12/\n" +
-	"\x06sender\x18* \x01(\v2\x17.gatesync.v1.PushSenderR\x06sender\"H\n" +
+	"\x06sender\x18* \x01(\v2\x17.gatesync.v1.PushSenderR\x06sender\x12$\n" +
+	"\rdelete_chosen\x18\xdc\v \x01(\bR\fdeleteChosen\"H\n" +
 	"\n" +
 	"PushSender\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
