@@ -57,6 +57,9 @@ func TestWrongFolderIsHeld(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newFixture(t)
+			if c.held == 0 { // without a name, the second folder would be another sender
+				b.opts.Sender = "pipeline"
+			}
 			write(t, b.src, c.before)
 			write(t, b.src, c.both)
 			b.mustPush()
