@@ -19,7 +19,7 @@ const (
 	// DeleteYes deletes everything. Files that this sender has not brought are saved as
 	// conflicts first.
 	DeleteYes Policy = "yes"
-	// DeleteNo deletes nothing.
+	// DeleteNo deletes nothing. The target remembers it in place of the default.
 	DeleteNo Policy = "no"
 )
 
@@ -74,6 +74,8 @@ type planInput struct {
 	origins map[manifest.Path]origin // of the entries that another sender has brought
 	isNamed bool                     // the pusher is a cluster, or has a name from --sender
 	isCopy  bool                     // the pusher is `gatesync rsync`, which has no senders
+
+	isArchive bool // the policy is DeleteNo only because of an earlier push
 }
 
 type want struct {
@@ -98,7 +100,7 @@ type plan struct {
 
 const (
 	whyUnknown = "exists only at the target and was not pushed; --delete=yes deletes it (and saves it as a copy), " +
-		"--delete=no leaves it and does not mention it"
+		"--delete=no leaves it, and ends all deletions at this target"
 	whyMass       = "would be deleted together with many others; check the source, or use --delete=yes to delete them"
 	whyEdited     = "was edited at the target"
 	whyBeforePush = "existed before the first push"
@@ -115,6 +117,7 @@ func decide(s planInput) plan {
 	d.reportUnseen()
 	d.remove(d.judgeDeletions(d.removable()))
 	d.reportOthers()
+	d.reportArchived()
 	for i, w := range s.wants {
 		d.place(i, w)
 	}

@@ -13,7 +13,7 @@ import (
 
 // This file has the part of a plan that concerns the files of other senders.
 
-// whatOther is the kind of a Line for the files of another sender, which stay. It is no difference.
+// whatOther is the kind of a Line for files that stay: those of another sender, or of an archive. It is no difference.
 const whatOther = "other"
 
 // isOthers reports whether an entry that the source lacks has to stay, because another sender has brought it.

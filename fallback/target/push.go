@@ -122,7 +122,8 @@ func hello(l *link, o Options, from *pb.PushSender) (*pb.PushWelcome, error) {
 		Delete: string(o.Delete), DryRun: o.DryRun, Fresh: o.Fresh, History: o.History, Archives: true, Brief: true,
 		Unmarked: o.Unmarked, MakeParents: o.MakeParents, WaitMillis: uint64(max(0, o.WaitFor.Milliseconds())),
 		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges, RootUmask: o.RootUmask,
-		Rules: offeredRules(o, o.RulesOf), SourceRules: offeredRules(o, o.sourceRulesOf), Sender: from, Format: logformat.Max,
+		Rules: offeredRules(o, o.RulesOf), SourceRules: offeredRules(o, o.sourceRulesOf), Sender: from,
+		DeleteChosen: o.DeleteChosen, Format: logformat.Max,
 	})
 	var w pb.PushWelcome
 	if rerr := l.expect(frameWelcome, &w); rerr != nil { // a refusal explains more than a broken pipe

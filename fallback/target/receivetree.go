@@ -147,6 +147,9 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 	if err := x.state.admit(hello.GetCluster(), hello.GetIncarnation(), hello.GetRevision()); err != nil {
 		return err
 	}
+	if err := x.notePolicy(stateFile); err != nil {
+		return err
+	}
 	same, listed, err := x.unchanged(ctx, m)
 	if err != nil {
 		return err
@@ -191,7 +194,7 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 		return err
 	}
 	p := decide(planInput{
-		disk: x.disk, wants: x.wants, gone: x.gone, policy: Policy(hello.GetDelete()),
+		disk: x.disk, wants: x.wants, gone: x.gone, policy: x.policy(), isArchive: x.remembersPolicy(),
 		limit: x.deleteLimit(), recent: x.state.recent(time.Now()), rev: x.t.Revision(), committedDeletes: meant,
 		addedInHold: x.state.AddedInHold, alwaysGuard: hello.GetCopy().GetGuarded(),
 		heldDeletions: x.state.HeldDeletions, sameCluster: sameCluster, spared: x.ignoredBySource(), origins: origins,
@@ -242,7 +245,7 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 
 // noteHold saves what the next push must know about held deletions.
 func (x *treeReceiver) noteHold(p plan, stateFile string) error {
-	if len(p.heldDeletions)+len(x.state.HeldDeletions)+len(x.state.AddedInHold) == 0 || Policy(x.hello.GetDelete()) == DeleteNo {
+	if len(p.heldDeletions)+len(x.state.HeldDeletions)+len(x.state.AddedInHold) == 0 || x.policy() == DeleteNo {
 		return nil
 	}
 	x.state.AddedInHold, x.state.HeldDeletions = p.addedInHold, p.heldDeletions

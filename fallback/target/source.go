@@ -53,9 +53,11 @@ type Options struct {
 	// only tree of the target, or the one with the same name.
 	To     string
 	Delete Policy
-	DryRun bool
-	Fresh  bool  // fill the root even if it has lost its marker
-	Limit  int64 // bytes a second; 0: no limit
+	// DeleteChosen is set if a person has named Delete. Only then does DeleteHeld end an earlier DeleteNo.
+	DeleteChosen bool
+	DryRun       bool
+	Fresh        bool  // fill the root even if it has lost its marker
+	Limit        int64 // bytes a second; 0: no limit
 	// Unmarked lets a local tree of the target do without a .gatesync directory.
 	Unmarked bool
 	// MakeParents creates the missing directories above the tree.

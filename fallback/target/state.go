@@ -30,6 +30,8 @@ type treeState struct {
 	MaxDelete int `json:"max_delete,omitempty"`
 	// ExpiringCopies has the ids of the saved copies of other senders' files.
 	ExpiringCopies []string `json:"expiring_copies,omitempty"`
+	// NeverDeletes is set if a push has asked for DeleteNo, which then replaces the default policy.
+	NeverDeletes bool `json:"never_deletes,omitempty"`
 	// NoChmod is set if the last push has found that the tree does not allow chmod.
 	NoChmod bool `json:"no_chmod,omitempty"`
 }

@@ -63,7 +63,7 @@ For files that exist only on the target:
                  many at once; leave those of other senders, and hold files that were
                  created on the target (default)
   --delete=yes   delete them all; a copy of each file that this sender has not pushed is saved
-  --delete=no    delete nothing
+  --delete=no    delete nothing, also in later pushes, until one names --delete=held
 A sender is a cluster, or a folder on one machine. If the machine or the folder changes
 between pushes, as in a pipeline, give it a name with --sender.
 If a push overwrites an edit made on the target, a copy of the edit is saved.
@@ -123,6 +123,7 @@ func (a *app) push(cmd *cobra.Command, f *pushFlags, targets []string) error {
 	if err != nil {
 		return usage(cmd, err)
 	}
+	o.DeleteChosen = cmd.Flags().Changed("delete")
 	if f.from == "" && cmd.Flags().Changed("sender") {
 		return usage(cmd, errors.New("--sender needs --from, because a target knows a cluster by its id"))
 	}
