@@ -41,7 +41,7 @@ func TestPromise_NoLoss_PowerCutAfterARelease(t *testing.T) {
 				disk.Cut()
 				for i := range files {
 					if got, err := os.ReadFile(b.path(fmt.Sprint("api/", i))); string(got) != fmt.Sprint("API ", i) {
-						t.Errorf("file %d has %q: %v", i, got, err)
+						t.Fatalf("file %d has %q: %v", i, got, err)
 					}
 				}
 			})

@@ -161,7 +161,23 @@ func (r *Root) Chmod(p manifest.Path, expect Stat, mode uint32) error {
 }
 
 // SyncDir implements Flusher.
-func (r *Root) SyncDir(p manifest.Path) error { return r.at("sync", p, fsync) }
+func (r *Root) SyncDir(p manifest.Path) error {
+	if err := r.at("sync", p, fsync); err != nil || !r.onFUSE {
+		return err
+	}
+	return r.flushJournal()
+}
+
+// flushJournal flushes a new file. The kernel reports success for the flush of a directory that a FUSE daemon does
+// not implement. But a journal below that daemon keeps the order of changes, so the earlier names are durable afterwards.
+func (r *Root) flushJournal() error {
+	name := probeName()
+	w, err := r.Create(name, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(w.Sync(), w.Close(), r.RemoveStaged(name))
+}
 
 // SyncFile implements Flusher.
 func (r *Root) SyncFile(p manifest.Path) error {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
@@ -50,6 +51,7 @@ type Root struct {
 	real    string      // path without symlinks, when the root was opened
 	mount   Mount       // zero if it is not known
 	dev     uint64      // of the root
+	onFUSE  bool        // and not read-only
 	watch   *mountWatch // nil: submounts do not count
 	stage   *stagingArea
 	node    string                                               // the node that owns stage; "" if stage is the whole staging directory
@@ -122,6 +124,7 @@ func OpenRoot(path string, o Options) (*Root, error) {
 		_ = r.Close()
 		return nil, fmt.Errorf("try out the staging directory %s: %w", r.stage.name, err)
 	}
+	r.onFUSE = !o.ReadOnly && strings.HasPrefix(r.mount.Type, "fuse")
 	r.caps.FlushTogether = r.root.do(checkSyncfs) == nil
 	if !r.mount.Local() && os.Geteuid() != 0 {
 		st, err := r.root.stat()
