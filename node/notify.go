@@ -3,11 +3,13 @@ package node
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/internal/report/notify"
+	"github.com/gatesync/gatesync/internal/report/public"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -27,7 +29,7 @@ func (n *servers) wireNotifier() {
 }
 
 func (n *servers) notifyView(ctx context.Context) notify.View {
-	s := n.report.Diagnosed(ctx)
+	s := public.Status(n.report.Diagnosed(ctx), time.Now())
 	v := notify.View{Cluster: s.Cluster, Name: s.Node.Name, Removed: s.Node.Role == diagnosis.RoleRemoved, Findings: s.Findings}
 	for _, m := range s.Members {
 		if m.ID != s.Node.ID {

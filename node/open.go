@@ -10,6 +10,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/host/platform"
+	"github.com/gatesync/gatesync/internal/report/public"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/internal/tree"
 	"github.com/gatesync/gatesync/node/leader"
@@ -95,7 +96,7 @@ type ownState interface {
 
 // Open locks a data directory and builds its node. Nothing runs before Run.
 func Open(cfg config.Config, o Options) (*Node, error) {
-	p := &process{cfg: cfg, opts: o, logger: deduplicate(loggerOf(o)), started: time.Now(), renew: wait.NewSignal()}
+	p := &process{cfg: cfg, opts: o, logger: deduplicate(public.Logger(loggerOf(o))), started: time.Now(), renew: wait.NewSignal()}
 	n := &Node{}
 	n.replication = &replication{membership: &membership{storage: &storage{process: p, dir: datadir.Dir(cfg.DataDir)}}}
 	if err := n.open(); err != nil {

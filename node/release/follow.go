@@ -131,7 +131,7 @@ func (g *Gate) logArtifact(it artifact.Item) {
 	case artifact.Undone, artifact.Abandoned:
 		message = "a save has failed on the gateway, and is undone"
 	}
-	g.cfg.Logger.Warn(message, "tree", g.cfg.Tree, "path", it.Path, "state", it.State, "why", it.Output)
+	g.cfg.Logger.Warn(message, "tree", g.cfg.Tree, "path", it.Path, "state", it.State, "why", it.Quote())
 }
 
 // beginLook collects what has happened to the tree since the last look.

@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
+	"github.com/gatesync/gatesync/internal/report/public"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -25,7 +26,7 @@ func (r *Report) LogFindings(ctx context.Context, logger *slog.Logger) error {
 	periodic.Every(ctx, diagnoseInterval, func() {
 		s := r.Diagnosed(ctx)
 		if ctx.Err() == nil {
-			log.update(ctx, certainFindings(s))
+			log.update(ctx, certainFindings(public.Status(s, time.Now())))
 			r.share(s.Findings)
 		}
 	})

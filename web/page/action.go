@@ -6,7 +6,6 @@ import (
 	_ "embed" // for the template
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc/status"
@@ -21,8 +20,6 @@ var actionMarkup string
 const (
 	actionTimeout = 90 * time.Second
 	maxFormSize   = 4 << 10
-	// maxPreviewLines is how many lines of one file's difference a preview shows.
-	maxPreviewLines = 400
 )
 
 // actionScreen is the data of the templates of an action.
@@ -33,21 +30,6 @@ type actionScreen struct {
 	Outdated  bool // the preview replaces one that was confirmed too late
 	Actor     remote.Actor
 	FormToken string
-}
-
-// actionLine is a line of a difference, with the class that colours it.
-type actionLine struct{ Class, Text string }
-
-// Lines splits a unified difference.
-func (actionScreen) Lines(diff string) (lines []actionLine) {
-	for line := range strings.Lines(diff) {
-		if len(lines) == maxPreviewLines {
-			return append(lines, actionLine{"quiet", "The rest of this difference is not shown."})
-		}
-		class := map[byte]string{'+': "plus", '-': "minus", '@': "quiet"}[line[0]]
-		lines = append(lines, actionLine{class, strings.TrimRight(line, "\r\n")})
-	}
-	return lines
 }
 
 // preview shows what an action would do, and the form that confirms it.

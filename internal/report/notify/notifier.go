@@ -36,7 +36,7 @@ type View struct {
 	Cluster, Name string
 	Removed       bool // this node is no member any more, so it does not speak for the cluster
 	Others        []Member
-	Findings      []diagnosis.Finding
+	Findings      []diagnosis.Finding // of public.Status
 }
 
 // Config holds the dependencies of a Notifier.
@@ -105,6 +105,8 @@ type Answer struct {
 	Findings []diagnosis.Finding `json:"findings,omitempty"`
 	Digest   string              `json:"digest"`
 	Ledger   ledger              `json:"ledger,omitempty"` // if the digests differ
+	// Public is set if the findings have no output of programs.
+	Public bool `json:"public,omitempty"`
 }
 
 // New reads the ledger of this node. If it is damaged, the node gets the one of the other members.
@@ -126,7 +128,7 @@ func New(cfg Config) *Notifier {
 
 // Answer answers the poll of a member. The caller has verified req.From.ID.
 func (n *Notifier) Answer(ctx context.Context, req Request) Answer {
-	a := Answer{Findings: ownFindings(n.cfg.View(ctx).Findings)}
+	a := Answer{Findings: ownFindings(n.cfg.View(ctx).Findings), Public: true}
 	n.mu.Lock()
 	now := time.Now()
 	n.claims[req.From.ID] = claim{req.From, now.Add(min(req.For, claimTime(maxPollInterval)))}

@@ -264,3 +264,13 @@ func TestTextHasCommandsForAnyNode(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOlderMembersFindingsLoseTheirOutput(t *testing.T) {
+	for _, isPublic := range []bool{false, true} {
+		r := reply{member: Member{Name: "gw2", Alive: true}, answered: true}
+		r.Findings, r.Public = []diagnosis.Finding{{Code: "new", Severity: diagnosis.Problem, Detail: "text"}}, isPublic
+		if got := observe(View{}, []reply{r}).present["new/gw2/"]; got.Code != "new" || (got.Detail == "text") != isPublic {
+			t.Errorf("public %v: %+v", isPublic, got)
+		}
+	}
+}

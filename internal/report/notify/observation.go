@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
+	"github.com/gatesync/gatesync/internal/report/public"
 )
 
 // Subject is a finding with the node that it is about. Node is empty for the whole cluster.
@@ -22,7 +23,7 @@ func (s Subject) key() string {
 	return string(code) + "/" + s.Node + "/" + s.Tree
 }
 
-// maxDetail bounds the detail of a finding in bytes. It may quote the output of a program.
+// maxDetail bounds the detail of a finding in bytes.
 const maxDetail = 1000
 
 // ownFindings returns the problems and warnings that a member reports to the sender. The sender judges
@@ -84,6 +85,9 @@ func observe(v View, replies []reply) observation {
 	}
 	for _, r := range replies {
 		for _, f := range r.Findings {
+			if !r.Public {
+				f = public.Finding(f)
+			}
 			o.add(f, r.member.Name)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/report/browse"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -53,7 +54,7 @@ type Plan struct {
 type Change struct {
 	What, Path string
 	Note       string
-	Diff       string // unified; may be empty
+	Diff       *browse.Diff // nil if the files were not compared
 }
 
 // Result is the outcome of an action.

@@ -1,13 +1,11 @@
 package action
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
@@ -81,22 +79,10 @@ func (p Planner) compareConflict(ctx context.Context, holder client.Client, c *p
 		return change, 0, err
 	}
 	current, _ := view.Get(path)
-	was, wasErr := readSide(ctx, self, current.Entry, &pb.ContentRequest{Digest: current.Entry.Digest[:]})
-	is, isErr := readSide(ctx, holder, lost, &pb.ContentRequest{Conflict: c.GetId()})
-	if wasErr != nil || isErr != nil || max(lost.Size, current.Entry.Size) > maxComparedSize {
+	was := committedVersion(self, current.Entry)
+	is := version{holder, lost, &pb.ContentRequest{Conflict: c.GetId()}}
+	if change.Diff = compare(ctx, path, was, is); change.Diff == nil {
 		change.Note += fmt.Sprintf(", not compared: %s now, %s saved", text.Size(current.Entry.Size), text.Size(lost.Size))
-		return change, current.Revision, ctx.Err()
 	}
-	d, err := history.Compare(path, was, is)
-	change.Diff, change.Note = hunks(d.Text), strings.Join(append([]string{change.Note}, d.Facts()...), ", ")
-	return change, current.Revision, err
-}
-
-// readSide reads the content of a small file.
-func readSide(ctx context.Context, daemon client.Client, e manifest.Entry, req *pb.ContentRequest) (history.Side, error) {
-	if !e.HasContent() || e.Size > maxComparedSize {
-		return history.Side{Entry: e}, nil
-	}
-	content, err := client.ReadContent(ctx, daemon, req, maxComparedSize)
-	return history.Side{Entry: e, Content: bytes.NewReader(content)}, err
+	return change, current.Revision, ctx.Err()
 }

@@ -3,7 +3,6 @@ package action
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -11,12 +10,8 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-const (
-	// maxCompared is for how many files a preview shows the differences.
-	maxCompared = 20
-	// maxComparedSize is the size of the largest file whose differences a preview shows.
-	maxComparedSize = 256 << 10
-)
+// maxCompared is for how many files a preview shows the differences.
+const maxCompared = 20
 
 // revert plans to undo a revision. It never overwrites later changes.
 func (p Planner) revert(ctx context.Context, r Request) (Plan, error) {
@@ -74,26 +69,18 @@ func changesFingerprint(tree string, changes []manifest.Committed) string {
 }
 
 // listChanges describes the first changes, with the differences of the first small files.
-func listChanges(ctx context.Context, daemon client.Client, changes []manifest.Committed) ([]Change, error) {
-	var list []Change
-	var compared []manifest.Committed
-	position := map[manifest.Path]int{}
-	for i, ch := range changes[:min(len(changes), maxListed)] {
-		list = append(list, Change{What: text.Change(ch, "add", "change", "delete"), Path: string(ch.Path)})
-		if len(compared) < maxCompared && max(ch.New.Size, ch.Old.Entry.Size) <= maxComparedSize {
-			compared, position[ch.Path] = append(compared, ch), i
+func listChanges(ctx context.Context, daemon client.Client, changes []manifest.Committed) (list []Change, err error) {
+	compared := 0
+	for _, ch := range changes[:min(len(changes), maxListed)] {
+		change := Change{What: text.Change(ch, "add", "change", "delete"), Path: string(ch.Path)}
+		if compared < maxCompared && max(ch.New.Size, ch.Old.Entry.Size) <= maxComparedSize {
+			change.Diff = compare(ctx, ch.Path, committedVersion(daemon, ch.Old.Entry), committedVersion(daemon, ch.New))
+			compared++
+			if change.Diff == nil {
+				change.Note = "not compared"
+			}
 		}
+		list = append(list, change)
 	}
-	return list, daemon.Compare(ctx, compared, func(d client.Difference) error {
-		list[position[d.Path]].Diff, list[position[d.Path]].Note = hunks(d.Text), strings.Join(d.Facts(), ", ")
-		return nil
-	})
-}
-
-// hunks returns a unified difference without the lines that name the files.
-func hunks(diff string) string {
-	if i := strings.Index(diff, "\n@@"); i >= 0 && !strings.HasPrefix(diff, "@@") {
-		return diff[i+1:]
-	}
-	return diff
+	return list, ctx.Err()
 }
