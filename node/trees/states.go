@@ -87,6 +87,7 @@ func (s *Set) States() []*pb.TreeState {
 		}
 		state.Unfit = !t.Syncer.Steady()
 		state.Importing = t.Syncer.Importing()
+		state.RootClosed = t.Syncer.Worktree().RootIsClosed()
 		if t.ProductVersion != nil {
 			state.ProductVersion = t.ProductVersion()
 		}

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/gatesync/gatesync/internal/host/access"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
@@ -21,6 +19,7 @@ type accounts struct {
 	names       access.Names
 	uid, gid    uint32                   // of the daemon
 	root        atomic.Pointer[vfs.Stat] // of the root that was opened last
+	rootChecked atomic.Bool              // see metaRootChecked
 	canChown    sync.Map                 // localID to bool
 	substitutes substitutes
 	troubles    accessTroubles
@@ -57,10 +56,15 @@ func (t *Tree) isUsual(c access.Class, id uint32) bool {
 		root != nil && id == pick(c, root.UID, root.GID)
 }
 
-// takesNames reports whether this node gives files to the accounts that entries name. A daemon that writes through
+// takesName reports whether this node gives a file to an account that its entry names.
+func (t *Tree) takesName(c access.Class, e manifest.Entry) bool {
+	return t.choosesAccount(c) && t.AccessPolicy().Replicates(c, e)
+}
+
+// choosesAccount reports whether this node may give files to any account of a class. A daemon that writes through
 // the gateway's group must keep that group.
-func (t *Tree) takesNames(c access.Class) bool {
-	return pick(c, t.cfg.Owner.UID, t.cfg.Owner.GID) == nil && !t.groupWrite.Load() && t.AccessPolicy().Replicates(c)
+func (t *Tree) choosesAccount(c access.Class) bool {
+	return pick(c, t.cfg.Owner.UID, t.cfg.Owner.GID) == nil && !t.groupWrite.Load()
 }
 
 // belongsTo reports whether a file has exactly this account.
@@ -76,7 +80,7 @@ func (t *Tree) accountOf(c access.Class, st vfs.Stat, was manifest.Entry, policy
 	if existed {
 		name = c.Of(was)
 	}
-	if !policy.Replicates(c) {
+	if !policy.Replicates(c, manifest.Entry{Kind: st.Kind, Mode: t.modeOf(st, was)}) {
 		return name
 	}
 	want, known := t.accounts.names.ID(c, name)
@@ -163,7 +167,7 @@ func (t *Tree) ifGivable(root vfs.FS, c access.Class, id uint32) *uint32 {
 // ownerFor returns the ids for an entry that replaces old.
 func (t *Tree) ownerFor(root vfs.FS, e, old manifest.Entry) (o vfs.Owner) {
 	for _, c := range classes() {
-		if c.Of(e) == "" || !t.takesNames(c) {
+		if c.Of(e) == "" || !t.takesName(c, e) {
 			continue
 		}
 		id := t.idFor(root, c, c.Of(e))
@@ -180,7 +184,7 @@ func (t *Tree) ownerFor(root vfs.FS, e, old manifest.Entry) (o vfs.Owner) {
 // because its other nodes would take another one for an edit.
 func (t *Tree) modeFor(root vfs.FS, e manifest.Entry) uint32 {
 	group := access.Group.Of(e)
-	if group.Required() && t.takesNames(access.Group) && !t.hooks.Shared() && t.idFor(root, access.Group, group) == nil {
+	if group.Required() && t.takesName(access.Group, e) && !t.hooks.Shared() && t.idFor(root, access.Group, group) == nil {
 		return access.Narrow(e.Mode)
 	}
 	return t.diskMode(e)
@@ -263,39 +267,4 @@ func (t *Tree) recordSubstitutes(st vfs.Stat, e manifest.Entry) (err error) {
 		err = errors.Join(err, t.accounts.substitutes.add(t.records, used))
 	}
 	return err
-}
-
-// finishRoot gives a root that gatesync has made the access of the tree's original directory.
-func (t *Tree) finishRoot(root vfs.FS) error {
-	if opened := t.accounts.root.Load(); t.cfg.Access == nil || opened == nil || !access.IsNewRoot(opened.Mode) {
-		return nil
-	}
-	st, err := root.Lstat("")
-	if err != nil {
-		return err
-	}
-	mode, o := st.Mode&^unix.S_ISVTX, vfs.Owner{}
-	if like := t.AccessPolicy().Root; !like.Absent() && access.IsNewRoot(st.Mode) {
-		o.UID = cmp.Or(t.cfg.Owner.UID, t.idFor(root, access.Owner, access.Owner.Of(like)))
-		o.GID = cmp.Or(t.cfg.Owner.GID, t.idFor(root, access.Group, access.Group.Of(like)))
-		mode &= like.Mode | 0o7700
-		if o.GID == nil && access.Group.Of(like) != "" {
-			mode = access.Narrow(mode)
-		}
-	}
-	if err := vfs.GranterOf(root).Grant("", st, o, mode, 0); err != nil && !errors.Is(err, fs.ErrPermission) {
-		return err
-	}
-	t.noteRoot(root)
-	return nil
-}
-
-func (t *Tree) noteRoot(root vfs.FS) {
-	t.noteModes(root)
-	if t.cfg.Access == nil {
-		return
-	}
-	if st, err := root.Lstat(""); err == nil {
-		t.accounts.root.Store(&st)
-	}
 }

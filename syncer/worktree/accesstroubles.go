@@ -36,7 +36,7 @@ func (t *Tree) NoteAccess(p manifest.Path, st vfs.Stat, e manifest.Entry) {
 func (t *Tree) noteRootAccess(root vfs.FS, like manifest.Entry) error {
 	var trouble accessTrouble
 	group := access.Group.Of(like)
-	if needsGroup(like) && t.takesNames(access.Group) {
+	if needsGroup(like) && t.takesName(access.Group, like) {
 		st, err := root.Lstat("")
 		if err != nil {
 			return err
@@ -73,15 +73,16 @@ func (t *Tree) accessTrouble(st vfs.Stat, e manifest.Entry) accessTrouble {
 		return accessTrouble{}
 	}
 	groupMatters := access.Narrow(e.Mode) != e.Mode
+	ownerMatters := t.AccessPolicy().Level == access.Owner || !needsGroup(e)
 	for _, c := range classes() {
 		name := c.Of(e)
-		matters := name.Required() && (groupMatters || c == access.Owner) || c == access.Group && needsGroup(e)
-		if matters && t.takesNames(c) && !t.belongsTo(st, c, name) {
+		matters := name.Required() && pick(c, ownerMatters, groupMatters) || c == access.Group && needsGroup(e)
+		if matters && t.takesName(c, e) && !t.belongsTo(st, c, name) {
 			return accessTrouble{class: c, name: name}
 		}
 	}
 	if onlyGroupReads := e.Mode&0o044 == 0o040; onlyGroupReads && !t.isUsual(access.Group, st.GID) {
-		if policy := t.AccessPolicy(); policy.Level != access.ModeOnly && !policy.Replicates(access.Group) {
+		if policy := t.AccessPolicy(); policy.Level != access.ModeOnly && !policy.Replicates(access.Group, e) {
 			return accessTrouble{access.Group, t.accounts.names.Account(access.Group, st.GID, false), true}
 		}
 	}

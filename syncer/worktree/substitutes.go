@@ -89,10 +89,13 @@ func (t *Tree) RepairAccess() error {
 	defer done()
 	if !t.AccessPolicy().Root.Absent() {
 		err = t.finishRoot(g.FS)
+		if !t.hooks.Shared() {
+			t.noteRootMode(g.FS)
+		}
 	}
 	err = errors.Join(err, t.noteRootAccess(g.FS, t.AccessPolicy().Root))
 	for _, s := range t.accounts.substitutes.all() {
-		if t.hooks.MayWrite() == nil && t.takesNames(s.Class) && t.idFor(g.FS, s.Class, s.Name) != nil {
+		if t.hooks.MayWrite() == nil && t.choosesAccount(s.Class) && t.AccessPolicy().Level != access.ModeOnly && t.idFor(g.FS, s.Class, s.Name) != nil {
 			err = errors.Join(err, t.replaceSubstitute(g.FS, s))
 		}
 	}
@@ -104,7 +107,7 @@ func (t *Tree) replaceSubstitute(root vfs.FS, s substitute) error {
 	agreed := manifest.New()
 	failed := t.records.each(bucketAncestor, func(key, value []byte) error {
 		a, err := decodeAncestor(value)
-		if err == nil && s.Class.Of(a.Entry) == s.Name {
+		if err == nil && s.Class.Of(a.Entry) == s.Name && t.takesName(s.Class, a.Entry) {
 			agreed.Set(manifest.Path(key), a.Node())
 		}
 		return err

@@ -37,10 +37,24 @@ type Policy struct {
 	Level     Class            // "" if no rule is set
 	Touch     *manifest.Ignore // matches the files whose touch is replicated; may be nil
 	Root      manifest.Entry   // the original directory of the tree; absent if all users may read it
+	// RootConfirmed reports whether the directory of another member is still as closed as Root. It may be nil.
+	RootConfirmed func() bool
 }
 
-// Replicates reports whether the accounts of a class travel.
-func (p Policy) Replicates(c Class) bool { return p.Supported && (p.Level == Owner || p.Level == c) }
+// Replicates reports whether an account of an entry travels. Both do if the entry is closed to other users, because its
+// accounts then decide who can read it. Only the rule access=mode turns that off.
+func (p Policy) Replicates(c Class, e manifest.Entry) bool {
+	always := p.Level == Owner || p.Level == c
+	return p.Supported && (always || p.Level != ModeOnly && isClosed(e))
+}
+
+// isClosed reports whether other users cannot read a file, or cannot list or enter a directory.
+func isClosed(e manifest.Entry) bool {
+	if e.IsDir() {
+		return e.Mode&0o005 != 0o005
+	}
+	return e.Mode&0o004 == 0
+}
 
 // Narrow returns the mode for a file that cannot have its group. Group and others keep what both had.
 func Narrow(mode uint32) uint32 {
@@ -67,6 +81,11 @@ func EnsureRoot(path string) error {
 
 // IsNewRoot reports whether a directory with this mode is as MakeRoot has left it.
 func IsNewRoot(mode uint32) bool { return mode&0o1022 == 0o1000 }
+
+// IsWider reports whether a directory with this mode is open to a group or to others that its original shuts out.
+func IsWider(mode uint32, original manifest.Entry) bool {
+	return !original.Absent() && mode&^original.Mode&0o055 != 0
+}
 
 // ParseRoot reads a value like "0750,root:www-data". The accounts are optional.
 func ParseRoot(value string) (manifest.Entry, error) {

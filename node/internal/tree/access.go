@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/internal/edits/rules"
@@ -16,6 +17,7 @@ func (n *Node) accessPolicy(tree string) func() access.Policy {
 		from   *pb.ClusterRules
 		policy access.Policy
 	}
+	rootConfirmed := func() bool { return n.hasClosedRootElsewhere(tree) }
 	var last atomic.Pointer[parsed]
 	return func() access.Policy {
 		all, known := n.Log.Rules(), last.Load()
@@ -25,8 +27,20 @@ func (n *Node) accessPolicy(tree string) func() access.Policy {
 		}
 		policy := known.policy
 		policy.Supported, policy.Masks = true, true
+		policy.RootConfirmed = rootConfirmed
 		return policy
 	}
+}
+
+// hasClosedRootElsewhere reports whether another running member has a directory as closed as the rule root_access.
+func (n *Node) hasClosedRootElsewhere(tree string) bool {
+	isClosed := func(t *pb.TreeState) bool { return t.GetName() == tree && t.GetRootClosed() }
+	for _, m := range n.Log.Members() {
+		if states, alive := n.Peer(m.ID); alive && slices.ContainsFunc(states, isClosed) {
+			return true
+		}
+	}
+	return false
 }
 
 // linkedTrees returns the trees into which the replicated links of a tree can lead.

@@ -1147,6 +1147,7 @@ type TreeState struct {
 	HeldHalves     uint64 `protobuf:"varint,210,opt,name=held_halves,json=heldHalves,proto3" json:"held_halves,omitempty"`    // the held edits that wait for the other file of a key pair
 	HeldUntried    uint64 `protobuf:"varint,211,opt,name=held_untried,json=heldUntried,proto3" json:"held_untried,omitempty"` // the held edits that wait until this node's gateway can try them
 	RootLost       bool   `protobuf:"varint,212,opt,name=root_lost,json=rootLost,proto3" json:"root_lost,omitempty"`          // the one held path is the root itself; missing from older versions
+	RootClosed     bool   `protobuf:"varint,260,opt,name=root_closed,json=rootClosed,proto3" json:"root_closed,omitempty"`    // its directory is no more open than the rule root_access; missing from older versions
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1345,6 +1346,13 @@ func (x *TreeState) GetHeldUntried() uint64 {
 func (x *TreeState) GetRootLost() bool {
 	if x != nil {
 		return x.RootLost
+	}
+	return false
+}
+
+func (x *TreeState) GetRootClosed() bool {
+	if x != nil {
+		return x.RootClosed
 	}
 	return false
 }
@@ -4940,7 +4948,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x10items_per_second\x18\b \x01(\x01R\x0eitemsPerSecond\x12(\n" +
 	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\x12!\n" +
 	"\fseconds_left\x18\n" +
-	" \x01(\x01R\vsecondsLeft\"\xb5\x06\n" +
+	" \x01(\x01R\vsecondsLeft\"\xd7\x06\n" +
 	"\tTreeState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x12\n" +
@@ -4967,7 +4975,9 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\vheld_halves\x18\xd2\x01 \x01(\x04R\n" +
 	"heldHalves\x12\"\n" +
 	"\fheld_untried\x18\xd3\x01 \x01(\x04R\vheldUntried\x12\x1c\n" +
-	"\troot_lost\x18\xd4\x01 \x01(\bR\brootLost\"B\n" +
+	"\troot_lost\x18\xd4\x01 \x01(\bR\brootLost\x12 \n" +
+	"\vroot_closed\x18\x84\x02 \x01(\bR\n" +
+	"rootClosed\"B\n" +
 	"\x14HeldDeletionsRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"+\n" +
