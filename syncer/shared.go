@@ -46,7 +46,7 @@ func (s *Syncer) keepAside(e loop.Keep) {
 		if c.ID == "" {
 			return
 		}
-		s.logger.Warn("another change replaced a file of the shared tree; its content is saved as a copy",
+		s.logger.Warn("another program has replaced an edit that was not committed; it is saved as a copy",
 			"path", e.Path, "conflict", c.ID, "why", e.Aside.Why)
 	})
 }

@@ -70,6 +70,8 @@ type Observation struct {
 	Refusal Refusal
 	// OverEdit is set if the gateway has written back the ancestor's version itself. So it has refused an edit of that.
 	OverEdit bool
+	// PrintedAgain is set if the file was written anew with the ancestor's bytes, which a gateway has printed.
+	PrintedAgain bool
 	// Verdict is what the gateway's log says about a difference from the ancestor. nil: it is an ordinary edit.
 	Verdict *artifact.Verdict
 	Entry   manifest.Entry

@@ -166,7 +166,7 @@ func rejectedNote(f pathFacts) Note {
 	switch {
 	case isWrittenOverEdit(f):
 		return f.hold(GuardRejected, who+" refused an edit that was never committed, and has written the version that it runs over it: "+
-			"make the edit again, or `gatesync restore` the file")
+			"`gatesync restore` the file, and `gatesync conflicts` lists the edit if it was read in time")
 	case isStillRejected(f): // a later look may no longer show what was refused
 		return renewedNote(f)
 	case f.disk.Absent():

@@ -330,6 +330,7 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 	if isSame {
 		obs.since = w.obs.since
 	}
+	l.saveOverwrittenEdit(w, &obs)
 	l.enter(w, known)
 	w.obs = &obs
 	l.refusals.looked(w.obs)

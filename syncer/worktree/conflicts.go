@@ -118,8 +118,7 @@ func (t *Tree) WhyUnusable(c Conflict, committed *manifest.Manifest) string {
 
 // RestoreConflict puts content back into the tree as an edit like any other. The
 // edit is proposed, and it is replicated unless another node has changed the path
-// first. The file that is at the path now is checked as always, so an unseen edit
-// is not lost.
+// first. The file that is at the path now is saved as a copy, unless a revision has it.
 func (t *Tree) RestoreConflict(ctx context.Context, id string) error {
 	c, err := t.Conflict(id)
 	if err != nil {
@@ -162,6 +161,9 @@ func (t *Tree) edit(ctx context.Context, root vfs.FS, obs loop.Observation, to m
 	if j.planDone {
 		t.persister.add(Job{donePlans: []string{j.name}})
 	}
+	if j.outcome != loop.StepDone && j.conflict != "" && !j.leftTree {
+		t.persister.add(Job{droppedConflicts: []string{j.conflict}})
+	}
 	if j.outcome != loop.StepDone {
 		return cmp.Or(j.err, errOvertaken)
 	}
@@ -193,6 +195,9 @@ func (t *Tree) settledLook(ctx context.Context, root vfs.FS, p manifest.Path) (l
 func (t *Tree) KeepAside(e loop.Keep) (Conflict, error) {
 	if t.inHistory(e.Path, e.Aside.Lost) {
 		return Conflict{}, nil
+	}
+	if lost := e.Aside.Lost; lost.HasContent() && !t.cfg.Blobs.Has(lost.Digest) {
+		return Conflict{}, errors.New("its content was never stored")
 	}
 	c := newConflict(e.Path, e.Aside.Lost, e.Aside.Winner, e.Aside.Why, t.cfg.Now())
 	if err := t.cfg.Blobs.Flush(); err != nil {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/base/remedy"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
@@ -378,48 +377,4 @@ func (a *applier) results() (out []loop.StepResult) {
 		}
 	}
 	return out
-}
-
-// plan lists, before the first swap, the path of each staged name and the
-// conflicts that the swaps will end.
-func (a *applier) plan() (rec Job) {
-	rec.reached = a.reached
-	for _, j := range a.jobs {
-		if j.outcome != 0 {
-			continue
-		}
-		if j.name != "" && !j.step.Expect.Entry.Absent() {
-			rec.plan = append(rec.plan, planEntry{
-				name: j.name, path: j.step.Path, ino: j.ino, expect: j.step.Expect, winner: j.step.New.Revision,
-			})
-		}
-		if as := j.step.Aside; as != nil && (repair.IsLate(as.Why) || !a.t.inHistory(j.step.Path, as.Lost)) {
-			c := newConflict(j.step.Path, as.Lost, as.Winner, as.Why, a.t.cfg.Now())
-			j.conflict = c.ID
-			rec.conflicts = append(rec.conflicts, c)
-		}
-	}
-	return rec
-}
-
-// persistPlan saves the plan. Before that, it makes content durable that is about
-// to leave the tree.
-func (t *Tree) persistPlan(rec Job) error {
-	if len(rec.conflicts) > 0 {
-		if err := t.cfg.Blobs.Flush(); err != nil {
-			return fmt.Errorf("flush the blob store: %w", err)
-		}
-	}
-	if len(rec.plan)+len(rec.conflicts) == 0 && uint64(rec.reached) <= t.reached.Load() {
-		return nil
-	}
-	if err := t.records.db.Update(rec.write); err != nil {
-		return err
-	}
-	for {
-		old := t.reached.Load()
-		if uint64(rec.reached) <= old || t.reached.CompareAndSwap(old, uint64(rec.reached)) {
-			return nil
-		}
-	}
 }

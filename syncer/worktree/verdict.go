@@ -41,7 +41,7 @@ func (t *Tree) withAuthor(root vfs.FS, at loop.LookAt, obs loop.Observation, isS
 	}
 
 	now := t.cfg.Now()
-	verdict := author.Inquiry{
+	inquiry := author.Inquiry{
 		Path: at.Path, Was: versionOf(at.Was.Entry, at.Was.Stamp), Is: versionOf(obs.Entry, obs.Stamp), Want: at.Want,
 		IsShared: isShared, IsIgnored: obs.Ignored, Now: now, Root: root,
 		IsManager: t.cfg.Evidence == EvidenceBackup, IsWorker: t.cfg.Evidence == EvidenceContent,
@@ -50,7 +50,9 @@ func (t *Tree) withAuthor(root vfs.FS, at loop.LookAt, obs loop.Observation, isS
 		IsRecent: func() bool { // the file server's clock may differ
 			return t.unclaimed != nil && t.unclaimed.restedFor(author.ClaimTime, at.Path, obs.Stamp, now) != nil
 		},
-	}.Verdict()
+	}
+	verdict := inquiry.Verdict()
+	obs.PrintedAgain = inquiry.IsPrintedAgain()
 
 	switch {
 	case verdict.Fate == artifact.Unclaimed:

@@ -13,6 +13,7 @@ const (
 	SavedReadOnly       = "edited on a node whose tree takes no edits (write: never)"
 	SavedFromFailedSave = "it is a part of a save that the gateway could not complete"
 	SavedFromMemory     = "the gateway has written it from its memory, without a save"
+	SavedFromWriteBack  = "it was not committed yet when the gateway wrote the version that it runs over it"
 	SavedByAbort        = "it was held, and an aborted deployment overwrote it"
 	SavedByCommand      = "it was not committed yet when a later command on this node replaced it"
 	SavedHeldAtMove     = "it was held or refused when the tree moved to another directory"
@@ -45,7 +46,7 @@ func CopyCause(why string) string {
 		return "cluster_wins"
 	case SavedReadOnly:
 		return "write: never"
-	case SavedFromFailedSave, SavedFromMemory:
+	case SavedFromFailedSave, SavedFromMemory, SavedFromWriteBack:
 		return "gateway"
 	case SavedByAbort:
 		return "deploy"

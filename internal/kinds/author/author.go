@@ -62,6 +62,13 @@ func (q Inquiry) Verdict() artifact.Verdict {
 	return artifact.Verdict{Fate: refusal}
 }
 
+// IsPrintedAgain reports whether the file was written anew with the ancestor's bytes, by what may be a gateway that writes back.
+func (q Inquiry) IsPrintedAgain() bool {
+	isSame := q.Is.Entry.Kind == manifest.File && q.Is.Entry.SameContent(q.Was.Entry)
+	isNewer := q.Is.MTime > q.Was.MTime
+	return q.Earlier != nil && isSame && isNewer && q.isInPlace() && q.isPrinted(q.Is.Entry)
+}
+
 // logged returns what the log says about saves and about writes from the gateway's memory.
 func (q Inquiry) logged() artifact.Verdict {
 	isCommitted := q.IsShared && q.Is.Entry.SameContent(q.Want)
