@@ -74,6 +74,7 @@ func (c *Config) Complete() error {
 func (t *Tree) complete() {
 	t.Name, t.Storage, t.Preset = Typed(t.Name), word("storage", t.Storage), word("preset", t.Preset)
 	t.Write, t.Edits = word("write", t.Write), word("edits", t.Edits)
+	t.completeQuiet()
 }
 
 // word returns the word of a key that differs from s in capitals and white space

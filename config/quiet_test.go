@@ -18,3 +18,23 @@ func TestQuietTimes(t *testing.T) {
 		}
 	}
 }
+
+func TestEvidenceIsTheDefaultOfGatewaysThatReload(t *testing.T) {
+	for _, c := range []struct {
+		preset, pidFile, quiet string
+		want                   bool
+	}{
+		{"nginx", "/run/nginx.pid", "", true},
+		{"haproxy", "", "3s,30s,10s", true},
+		{"nginx", "/run/nginx.pid", chosenQuiet("3s,30s,10s"), false},
+		{"nginx", "/run/nginx.pid", "0s", false},
+		{"nginx", "", "", false},
+		{"plain", "/run/other.pid", "3s,30s,10s", false},
+	} {
+		tree := Tree{Preset: c.preset, Hooks: Hooks{Apply: "reload", PIDFile: c.pidFile, Quiet: c.quiet}}
+		tree.complete()
+		if _, err := tree.Hooks.QuietTimes(); tree.Hooks.AwaitsEvidence() != c.want || err != nil {
+			t.Errorf("%+v: %q, %v", c, tree.Hooks.Quiet, err)
+		}
+	}
+}

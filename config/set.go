@@ -107,6 +107,9 @@ func withValue(file []byte, key, value string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if ref.key == "hooks.quiet" {
+		value = chosenQuiet(value)
+	}
 	switch field := ref.field(&want); {
 	case ref.tree < 0:
 		err = want.set(ref.leaf, value, Place{}, keyPlaces{})

@@ -73,7 +73,7 @@ func TestATreeIsConnectedWhenTheConfigurationNamesIt(t *testing.T) {
 	network.Hosts[1].Must(t, up+first.Address+" --token "+strings.TrimSpace(first.Must(t, "gatesync token 2>/dev/null")))
 	first.Must(t, "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=shop -keyout /srv/tls/key -out /srv/tls/crt")
 	first.Await(t, "gatesync wait")
-	first.Must(t, "echo 'ssl_certificate /srv/tls/crt; ssl_certificate_key /srv/tls/key;' >/etc/nginx/conf.d/tls.conf")
+	first.Must(t, "echo 'ssl_certificate /srv/tls/crt; ssl_certificate_key /srv/tls/key;' >/etc/nginx/conf.d/tls.conf; "+finishEdit)
 	for _, h := range network.Hosts {
 		h.Await(t, "gatesync config get trees.certs.hooks.shared_with | grep -x nginx")
 	}

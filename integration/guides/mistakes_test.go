@@ -36,7 +36,7 @@ func TestPromise_NoSinglePoint_Mistakes(t *testing.T) {
 			} {
 				t.Logf("%s: %s", time.Now().Format(time.TimeOnly), m.script)
 				s.client.loseGateway(func() {
-					h.Must(t, m.script)
+					h.Must(t, m.script+"; "+finishEdit)
 					s.awaitFinding(h, m.finding)
 				})
 				s.client.watch(t, mistakeTime)

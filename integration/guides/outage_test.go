@@ -131,11 +131,15 @@ func (s *site) otherGateway(h *booted.Host) *booted.Host {
 	return s.gateways[(slices.Index(s.gateways, h)+1)%len(s.gateways)]
 }
 
+// finishEdit has gatesync load and send an edit, and leaves its outcome to the test.
+const finishEdit = "gatesync wait --timeout 2s || true"
+
 // edit changes the answer of a gateway, and waits until that gateway gives it.
 func (s *site) edit(h *booted.Host) {
 	s.t.Helper()
 	s.edits++
 	h.Must(s.t, fmt.Sprintf(`echo 'server { listen 80; return 200 "%d"; }' >/etc/nginx/sites-available/default`, s.edits))
+	h.Must(s.t, finishEdit)
 	await(s.t, func() error { return s.servesLastEdit(h) })
 }
 

@@ -34,7 +34,7 @@ func TestResyncBeforeTheGateway(t *testing.T) {
 		systemctl daemon-reload; systemctl stop gatesync nginx`)
 
 	t.Log("root's resync leaves a stopped service stopped, and able to start")
-	gw1.Must(t, "echo '# one' >/etc/nginx/conf.d/a.conf")
+	gw1.Must(t, "echo '# one' >/etc/nginx/conf.d/a.conf; systemctl reload nginx")
 	gw2.Must(t, `gatesync resync | grep 'the gateway does not run'; grep one /etc/nginx/conf.d/a.conf
 		test "$(systemctl is-active gatesync)" = inactive; test -z "$(find /var/lib/gatesync ! -user gatesync)"`)
 
@@ -51,7 +51,7 @@ func TestResyncBeforeTheGateway(t *testing.T) {
 
 	t.Log("the gateway boots with a change that its machine has missed")
 	gw2.Shutdown(t)
-	gw1.Must(t, "echo '# two' >/etc/nginx/conf.d/a.conf")
+	gw1.Must(t, "echo '# two' >/etc/nginx/conf.d/a.conf; systemctl reload nginx")
 	gw2.Boot(t)
 	gw2.Await(t, "systemctl is-active nginx")
 	gw2.Must(t, `grep two /run/at-start; journalctl -u gatesync-resync | grep 'the gateway does not run'

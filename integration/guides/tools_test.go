@@ -76,7 +76,6 @@ func (g *guide) upPair(flags string) {
 }
 
 // Each tool runs without gatesync and with it. No more requests fail, and both machines end with the tool's result.
-// It runs before the other guides, because their load can stretch the pause of a play beyond the quiet times.
 //
 //test:large outages
 func TestPromise_NoHarm_Tools(t *testing.T) {

@@ -34,13 +34,13 @@ sed 's/^user .*/user nobody nogroup;/; s|/var/log/nginx/access|/missing/access|'
 test "$(state)" = "$before"; curl -fsS --unix-socket /run/web/s http://site/`)
 
 	t.Log("status blames the check only if it refuses the running files, or times out")
-	h.Must(t, "echo 'typo;' >/etc/nginx/conf.d/typo.conf")
+	h.Must(t, "echo 'typo;' >/etc/nginx/conf.d/typo.conf; "+finishEdit)
 	h.Await(t, "COLUMNS=1000 gatesync status | grep 'unknown directive'")
 	h.Must(t, "if COLUMNS=1000 gatesync status | grep 'also refuses'; then false; fi")
-	h.Must(t, "mv /srv/logs /srv/away; echo >/etc/nginx/conf.d/typo.conf")
+	h.Must(t, "mv /srv/logs /srv/away; echo >/etc/nginx/conf.d/typo.conf; "+finishEdit)
 	h.Await(t, "COLUMNS=1000 gatesync status | grep 'the check also refuses the files that the gateway is running'")
 	h.Must(t, `mv /srv/away /srv/logs; gatesync wait --timeout 2m; gatesync config set trees.nginx.hooks.timeout 3s
-mkfifo /srv/pipe; echo 'include /srv/pipe;' >/etc/nginx/conf.d/typo.conf`)
+mkfifo /srv/pipe; echo 'include /srv/pipe;' >/etc/nginx/conf.d/typo.conf; `+finishEdit)
 	h.Await(t, "COLUMNS=1000 gatesync status | grep 'config set trees.nginx.hooks.timeout'")
 	h.Must(t, "rm /etc/nginx/conf.d/typo.conf; gatesync config set trees.nginx.hooks.timeout 2m; gatesync wait --timeout 2m")
 	h.Await(t, `test -z "$(systemctl list-units --all --no-legend 'gatesync-test-*')$(ls /run/gatesync-hooks)"`)

@@ -66,8 +66,11 @@ func generate(seed uint64) string {
 	if seed%14 == 1 {
 		g.say("%s: stop gateway; poll 3s; start gateway", strings.Join(g.gateways, ","))
 	}
-	if g.kind == vcluster.Nginx && seed%8 == 0 { // as on upgraded nodes
+	if g.kind == vcluster.Nginx && seed%8 == 0 {
 		g.say("all: gatesync config set trees.nginx.hooks.quiet 0s")
+	}
+	if g.kind == vcluster.Nginx && seed%8 == 4 {
+		g.say("all: gatesync config set trees.nginx.hooks.quiet 3s,30s,10s")
 	}
 	if g.kind == vcluster.Nginx {
 		g.addSites()

@@ -15,6 +15,8 @@ const (
 	settleTimeout = 3 * time.Minute
 	// offerTime is how long a node may take to offer a change again, once its gateway is healthy.
 	offerTime = 1500 * time.Millisecond
+	// writerPause is how long a user takes to notice that an edit waits for a reload or a command.
+	writerPause = 3 * time.Second
 	// lockTimeout is twice the time after which a dead holder loses its lock.
 	lockTimeout = time.Minute
 )
@@ -63,8 +65,12 @@ func (s *session) settle([]string) error {
 }
 
 func (p *play) converges() bool {
-	tidied := time.Now()
+	tidied, asked := time.Now(), time.Now()
 	err := vcluster.Eventually(settleTimeout, func() error {
+		if time.Since(asked) > writerPause {
+			p.finishEdits()
+			asked = time.Now()
+		}
 		if time.Since(tidied) > reconnectTime {
 			p.finishWork()
 			tidied = time.Now()
@@ -88,6 +94,19 @@ func (p *play) converges() bool {
 		p.oracle.giveUp(ruleBad, err)
 	}
 	return false
+}
+
+// finishEdits runs `gatesync wait` on each node whose status says that an edit waits for that.
+func (p *play) finishEdits() {
+	if p.Kind() != vcluster.Nginx {
+		return
+	}
+	for _, n := range p.Gateways() {
+		if strings.Contains(n.Ask("status").Output, "runs `gatesync wait`") {
+			user := &session{play: p, node: n}
+			user.run(line{node: n.Name, steps: [][]string{{"gatesync", "wait", "--timeout", "1s"}}})
+		}
+	}
 }
 
 // withBadChange returns a bad file of each node that has one.

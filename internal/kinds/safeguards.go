@@ -21,7 +21,7 @@ func WithSafeguards(t config.Tree) config.Tree {
 	h, every := &t.Hooks, pollingHealthEvery
 	if Reloads(t.Preset) && h.Apply != "" {
 		t.Rollout.AuthorFirst, every = true, reloadingHealthEvery
-		h.Quiet, h.SkipUnread = cmp.Or(h.Quiet, "3s,30s,10s"), true
+		h.Quiet, h.SkipUnread = cmp.Or(h.Quiet, "evidence"), true
 		if h.Health != "" {
 			h.HealthWithin = cmp.Or(h.HealthWithin, reloadingHealthWithin)
 		}

@@ -271,6 +271,13 @@ func (g *Gate) carryOut(plan planner.TreePlan, all planner.Plan) {
 	job(plan.ClearJoin, func() { g.clearJoin(g.ctx) }, t.JoinEnded)
 	job(plan.Pass > 0, func() { g.pass(g.ctx, plan.Pass) }, func() { t.PassEnded(time.Now()) })
 	job(plan.RecheckEdits, g.disk.RecheckRefused, func() {})
+
+	commands, lastWrite, isUnread := d.commands, t.Disk.Draft.Last, false
+	job(len(plan.AskUnread) > 0 && commands != nil, func() { isUnread = commands.readsNone(g, plan.AskUnread) }, func() {
+		if isUnread {
+			t.NoteUnread(lastWrite)
+		}
+	})
 	if !all.Finished.IsZero() {
 		g.disk.Finish(all.Finished)
 	}

@@ -3,11 +3,14 @@ package release
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -26,6 +29,12 @@ func (r *hookRunner) readsAny(ctx context.Context, files []string, read confRead
 	}
 	reads, err := vfs.PassLong(r.gate.mount, "stat", func() (bool, error) { return conf.ReadsAny(files), nil }, nil)
 	return reads || err != nil
+}
+
+// readsNone reports whether the gateway certainly reads none of some files of a tree.
+func (r *hookRunner) readsNone(g *Gate, paths []manifest.Path) bool {
+	files := lists.Map(paths, func(p manifest.Path) string { return filepath.Join(g.cfg.Path, string(p)) })
+	return r.cfg.Hooks.SkipUnread && !r.readsAny(g.ctx, files, r.readConf)
 }
 
 func (r *hookRunner) readConf() (kind.Conf, error) {

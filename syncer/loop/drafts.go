@@ -2,6 +2,7 @@ package loop
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/edits/deletions"
@@ -20,11 +21,13 @@ const busyWrites = 4
 
 // Draft sums up the unfinished edits of a tree.
 type Draft struct {
-	Path manifest.Path // the first one, or "" if there is none
+	Path manifest.Path // the first one, or "" if there is none; a routine one only if all are
 	Last time.Time     // the last write, except for files that change constantly
 	// Lacks is true if a file is removed, emptied or still open. A rename does not count.
 	Lacks    bool
-	Finished time.Time // all writes up to then are finished
+	Routine  bool             // all are directories, or files that Config.IsRoutine names
+	Others   *[]manifest.Path // the paths that are not routine; nil if there are none, or without Config.IsRoutine
+	Finished time.Time        // all writes up to then are finished
 }
 
 // Finished says that the writes up to a time form a whole edit. It has no effect after a later write.
@@ -79,7 +82,9 @@ func (l *Loop) noteWrite(w *work, obs Observation) {
 		return
 	}
 
-	s := l.drafts.seriesOf(w.path, signs.at, l.cfg.BusyAfter)
+	// A slow program must not keep a removal from its time. But without such a time, it may be a person who saves again and again.
+	spansPauses := len(l.drafts.open) > 0 && l.cfg.IsRoutine == nil
+	s := l.drafts.seriesOf(w.path, signs.at, l.cfg.BusyAfter, spansPauses)
 	if signs.read {
 		s.saw(obs.Entry, agreed.Entry)
 	} else if obs.Result == Busy && w.trouble.tries == 0 {
@@ -125,9 +130,9 @@ func (l *Loop) belongsToDraft(w *work, obs Observation, signs writeSigns) bool {
 }
 
 // seriesOf returns the series to which a write belongs.
-func (d *drafts) seriesOf(p manifest.Path, at time.Time, busyAfter time.Duration) *series {
+func (d *drafts) seriesOf(p manifest.Path, at time.Time, busyAfter time.Duration, spansPauses bool) *series {
 	s := cmp.Or(d.series[p], &series{})
-	if at.Sub(s.last) >= busyAfter && (len(d.open) == 0 || s.last.IsZero()) { // a slow program must not keep a removal waiting
+	if at.Sub(s.last) >= busyAfter && (!spansPauses || s.last.IsZero()) {
 		s.first, s.seconds, s.shortSince = at, 0, time.Time{}
 	}
 	if at.Unix() != s.last.Unix() {
@@ -235,9 +240,14 @@ func (l *Loop) draft() Draft {
 	}
 	d.sum = &Draft{Last: d.last, Finished: d.finished}
 	removed := map[deletions.Content]int{}
+	var others []manifest.Path
 	for p := range d.open {
 		d.sum.Path = min(cmp.Or(d.sum.Path, p), p)
 		a, _ := l.anc.Get(p)
+		if l.cfg.IsRoutine != nil && !l.isRoutine(p, a.Entry) {
+			others = append(others, p)
+		}
+
 		switch s := d.series[p]; {
 		case s.short && s.entry.Absent():
 			removed[deletions.ContentOf(a.Entry)]++
@@ -247,8 +257,19 @@ func (l *Loop) draft() Draft {
 			removed[deletions.ContentOf(s.entry)]--
 		}
 	}
+	d.sum.Routine = l.cfg.IsRoutine != nil && len(d.open) > 0 && len(others) == 0
+	if len(others) > 0 {
+		d.sum.Path, d.sum.Others = slices.Min(others), &others
+	}
+
 	for _, n := range removed {
 		d.sum.Lacks = d.sum.Lacks || n > 0
 	}
 	return *d.sum
+}
+
+// isRoutine reports whether an unfinished path may go on after a time. A directory alone gives a gateway nothing to load.
+func (l *Loop) isRoutine(p manifest.Path, agreed manifest.Entry) bool {
+	isDir := l.drafts.series[p].entry.IsDir() || agreed.IsDir()
+	return isDir || l.cfg.IsRoutine(p)
 }

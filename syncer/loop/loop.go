@@ -35,6 +35,8 @@ type Config struct {
 	// Drafts makes edits wait for Finished or Recheck. A path that has kept changing for BusyAfter does not, unless that is 0.
 	Drafts    bool
 	BusyAfter time.Duration
+	// IsRoutine is set if no time finishes a draft, except for the files that it names, such as certificates.
+	IsRoutine func(manifest.Path) bool
 	// ClusterWins makes the disk give up what differs from the log at the start of this run.
 	// It does not apply to a first import, or to a directory that other nodes share.
 	ClusterWins bool

@@ -36,7 +36,7 @@ func wantHooks(t *testing.T, p Plan, err error, root string, want ...string) {
 	if p.Trees[0].Rollout.AuthorFirst != reloads || (hooks.HealthWithin > 0) != reloads || hooks.HealthEvery == 0 {
 		t.Errorf("the safeguards of %s: %+v", p.Kind, p.Trees[0])
 	}
-	if (hooks.Quiet == "3s,30s,10s") != reloads || hooks.SkipUnread != reloads {
+	if (hooks.Quiet == "evidence") != reloads || hooks.SkipUnread != reloads {
 		t.Errorf("the waits of %s: %+v", p.Kind, hooks)
 	}
 	hooks.HealthWithin, hooks.HealthEvery, hooks.Quiet, hooks.SkipUnread = 0, 0, "", false

@@ -56,6 +56,7 @@ type Tree struct {
 	reading
 	trial
 	pairs
+	unreadDraft
 	rolloutCache rolloutCache
 }
 
@@ -77,6 +78,7 @@ type TreePlan struct {
 	ClearJoin    bool              // judge the files from before a join, and call Tree.JoinEnded
 	Pass         manifest.Revision // unless 0: release it to all nodes, and call Tree.PassEnded
 	Touched      []manifest.Path
+	AskUnread    []manifest.Path // find out whether the gateway reads any of them, and otherwise call Tree.NoteUnread
 }
 
 func (p *Plan) wakeAt(at time.Time) {
@@ -113,6 +115,7 @@ func (p *Planner) Decide(now time.Time) (plan Plan) {
 	for i, t := range p.Trees {
 		next := &plan.Trees[i]
 		next.RecheckEdits, next.ClearJoin, next.Pass = p.rechecksEdits(t), t.clearsJoin(), p.nextPass(now, t, &plan)
+		next.AskUnread = t.nextUnread(now, &plan)
 	}
 	return plan
 }

@@ -1,11 +1,13 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // This file decides when the writer of an edit in place has finished. The edits of all trees go on together.
@@ -15,6 +17,9 @@ const (
 	reloadInterval = 100 * time.Millisecond
 	// writerTimeout is how long an edit waits for evidence before that is reported.
 	writerTimeout = time.Minute
+	// routineWrite and routineRemoval are the Quiet of certificates and busy files where only evidence counts for other files.
+	routineWrite   = 3 * time.Second
+	routineRemoval = 30 * time.Second
 )
 
 // Quiet is how long nothing must be written after an edit, and after a removal. With the zero value, only evidence counts.
@@ -36,9 +41,17 @@ func (p *Planner) draft() (d draft) {
 		if own.Path == "" {
 			continue
 		}
-		d.first, d.quiet, d.evidence = t, max(d.quiet, t.Quiet.Write), d.evidence || t.Quiet == Quiet{}
+
+		quiet := t.Quiet
+		if own.Routine || !t.unread.IsZero() && t.unread.Equal(own.Last) {
+			quiet = cmp.Or(quiet, Quiet{routineWrite, routineRemoval})
+		}
+		if !d.evidence {
+			d.first, d.evidence = t, quiet == Quiet{}
+		}
+		d.quiet = max(d.quiet, quiet.Write)
 		if own.Lacks {
-			d.lacks, d.quiet = true, max(d.quiet, t.Quiet.Removal)
+			d.lacks, d.quiet = true, max(d.quiet, quiet.Removal)
 		}
 	}
 	return d
@@ -57,7 +70,12 @@ func (p *Planner) awaitWriter(now time.Time, plan *Plan) Wait {
 	}
 	w := Wait{Cause: ByWriter, Detail: "a reload of the gateway or `gatesync wait` sends it at once"}
 	w.Why = fmt.Sprintf("the edit of %q in tree %s waits until its writer has finished", d.first.Disk.Draft.Path, d.first.Name)
-	if !d.evidence {
+	switch {
+	case d.evidence && p.Workers.SeenAt.IsZero():
+		w.Why, w.Detail = w.Why+" and runs `gatesync wait`", ""
+	case d.evidence:
+		w.Why, w.Detail = w.Why+", and reloads the gateway or runs `gatesync wait`", ""
+	default:
 		w.Why += fmt.Sprintf(", or for %s without a write", d.quiet)
 	}
 	if w.Stuck = d.evidence && now.Sub(d.last) > writerTimeout; w.Stuck {
@@ -70,3 +88,20 @@ func (p *Planner) awaitWriter(now time.Time, plan *Plan) Wait {
 
 // AwaitsWriter reports whether any tree had an unfinished edit at the last plan.
 func (p *Planner) AwaitsWriter() bool { return p.writer.Lasts() }
+
+// unreadDraft remembers whether the gateway reads any file of a tree's unfinished edit. Each time is a loop.Draft.Last.
+type unreadDraft struct{ askedUnread, unread time.Time }
+
+// nextUnread returns the files of an edit that rests, once. If the gateway reads none of them, as with a backup
+// copy, nobody will reload it for them. They would then keep it from loading the changes of other nodes.
+func (t *Tree) nextUnread(now time.Time, plan *Plan) []manifest.Path {
+	own := t.Disk.Draft
+	if own.Others == nil || t.askedUnread.Equal(own.Last) || !plan.reached(now, own.Last.Add(routineWrite)) {
+		return nil
+	}
+	t.askedUnread = own.Last
+	return *own.Others
+}
+
+// NoteUnread notes that the gateway reads no file of TreePlan.AskUnread. last is the loop.Draft.Last of that plan.
+func (t *Tree) NoteUnread(last time.Time) { t.unread = last }

@@ -176,6 +176,9 @@ func (p *parts) loopSettings(t config.Tree, dir *directory, versions *upgrade) l
 		Adopt: n.File.Adopt && !dir.detached, WholeImport: true, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t),
 		LostLock: n.LostLock, History: p.mounts.keptCommits, Drafts: t.Hooks.AwaitsWriters() && !n.DryRun, BusyAfter: quiet.Busy,
 	}
+	if t.Hooks.AwaitsEvidence() {
+		c.BusyAfter, c.IsRoutine = busyAfter, n.routineFiles(t)
+	}
 	if p.renewed {
 		c.Adopt = p.agreed.Made
 	}
