@@ -161,9 +161,9 @@ func (p *Planner) BlamesOther(now time.Time, t *Tree) bool {
 }
 
 // goesBackFirst reports whether the main tree is judged before the others, whose files count as routine.
-// That is not so if it has only routine files on trial itself.
+// That is not so if it has only routine files on trial itself, and the gateway has failed without its other changes.
 func (p *Planner) goesBackFirst(main *Tree) bool {
-	if !p.OnTrial(main) || !main.Tracker.record.Failure.Lasts() {
+	if !p.OnTrial(main) || !main.Tracker.record.Failure.Lasts() || main.hasUnjudgedTakeBack() {
 		return true
 	}
 
@@ -173,6 +173,18 @@ func (p *Planner) goesBackFirst(main *Tree) bool {
 		isTried := c.Revision <= main.Log.ReleasedTo(p.Self) || p.isOwnEdit(c)
 		return isTried && slices.ContainsFunc(c.Changes, isOrdinary)
 	})
+}
+
+// hasUnjudgedTakeBack reports whether the hooks have last failed with files that were taken back since.
+func (t *Tree) hasUnjudgedTakeBack() bool {
+	r := t.Tracker.record
+	var judged manifest.Revision
+	for _, run := range []*Run{r.Apply, r.Health} {
+		if run.Failed() {
+			judged = max(judged, run.Files.Revision)
+		}
+	}
+	return judged > 0 && slices.ContainsFunc(t.commitsIn(judged, t.Log.Revision), isTakeBack)
 }
 
 // isSuspect reports whether a tree has a change that has not proved healthy, or is still recovering from one.
