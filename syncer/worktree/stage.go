@@ -22,13 +22,13 @@ func (a *applier) stage() {
 	a.findRenames()
 	fill := a.createAll(slices.DeleteFunc(slices.Clone(a.jobs), func(j *stepJob) bool { return j.unstaged }))
 	var planning errgroup.Group
-	plan, planErr := a.plan()
-	if planErr == nil {
+	plan, readErr := a.plan()
+	if readErr == nil {
 		planning.Go(func() error { return a.t.persistPlan(plan) }) // at the same time as the flush, because both wait for the disk
 	}
 	fillErr := fill.finish()
-	planErr = cmp.Or(planErr, planning.Wait())
-	if err := cmp.Or(fillErr, planErr, rootErr); err != nil {
+	planErr := planning.Wait()
+	if err := cmp.Or(fillErr, readErr, planErr, rootErr); err != nil {
 		for _, j := range a.jobs {
 			if j.outcome == 0 {
 				a.failed(j, fmt.Errorf("prepare: %w", err))
