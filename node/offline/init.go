@@ -39,6 +39,8 @@ type Made struct {
 	Without []string `json:"without_trees,omitempty"`
 	// Replaced is the silent member whose place a joiner has taken.
 	Replaced cluster.NodeID `json:"replaced,omitempty"`
+	// NewCA is set if a restored cluster has got a new CA, because that of the backup had expired.
+	NewCA bool `json:"new_ca,omitempty"`
 
 	wasOutside bool // see datadir.NodeFile.WasOutside
 }

@@ -82,6 +82,9 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	if err := d.WriteRules(made.Cluster, state.Machine.Rules()); err != nil { // commands need them before the first start
 		return made, sum, err
 	}
+	if made.NewCA, err = replaceExpiredCA(state.Machine, time.Now()); err != nil {
+		return made, sum, err
+	}
 	if err := foundIdentity(cfg, made, state.Machine); err != nil {
 		return made, sum, err
 	}

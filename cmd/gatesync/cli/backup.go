@@ -268,6 +268,9 @@ decision (see ` + "`gatesync held`" + `).`,
 		}
 		fmt.Fprintf(a.textOut(), "restored cluster %s at revision %d, with its first node %s (%s)\n",
 			made.Cluster, sum.Revision, cfg.Name, made.Node)
+		if made.NewCA {
+			fmt.Fprintln(a.textErr(), "the CA of the backup has expired by this machine's clock, so the cluster has a new one")
+		}
 		a.printAddress(made)
 		a.printRestoredRules(cfg.Trees, made.Rules)
 		fmt.Fprintf(a.textOut(), `
