@@ -12,7 +12,6 @@ import (
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/members/remote"
-	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/internal/report/notify"
 	"github.com/gatesync/gatesync/internal/report/session"
 	"github.com/gatesync/gatesync/internal/rollout/handover"
@@ -113,11 +112,7 @@ func (n *servers) openDoors() (err error) {
 			n.page.SetTokenAlways(c.HTTPTokenAlways)
 		})
 		console := page.NewConsole(n.page, links.sessions, n.file.Name, n.router.Client)
-		var report interface {
-			web.Source
-			diagnosis.Source // the metrics of the findings ask for it at run time
-		} = n.report
-		cfg := web.Config{Listen: n.cfg.HTTP, Source: report, Page: n.page, Console: console, Log: n.logger, Host: n.opts.Host}
+		cfg := web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Console: console, Log: n.logger, Host: n.opts.Host}
 		cfg.Gateway = n.report
 		cfg.Checked = n.restarter
 		n.web, err = listenHTTP(cfg, n.cfg.HTTPUnset)

@@ -21,30 +21,14 @@ type Granter interface {
 	Grant(p manifest.Path, expect Stat, o Owner, mode, mask uint32) error
 }
 
-// GranterOf returns the Granter of an FS. If it has none, the result sets only modes.
-func GranterOf(f FS) Granter {
-	if g, ok := f.(Granter); ok {
-		return g
-	}
-	return modesOnly{f}
-}
-
-type modesOnly struct{ fs FS }
-
-func (m modesOnly) As(Owner) FS               { return m.fs }
-func (modesOnly) CanGive(Owner) (bool, error) { return false, nil }
-func (m modesOnly) Grant(p manifest.Path, expect Stat, _ Owner, mode, _ uint32) error {
-	return m.fs.Chmod(p, expect, mode)
-}
-
-func (f *gatedFS) As(o Owner) FS { return newGatedFS(f.gate, f.mount, GranterOf(f.FS).As(o)) }
+func (f *gatedFS) As(o Owner) FS { return newGatedFS(f.gate, f.mount, f.FS.As(o)) }
 
 func (f *gatedFS) CanGive(o Owner) (bool, error) {
-	return ask(f, "chown", "", func() (bool, error) { return GranterOf(f.FS).CanGive(o) }, nil)
+	return ask(f, "chown", "", func() (bool, error) { return f.FS.CanGive(o) }, nil)
 }
 
 func (f *gatedFS) Grant(p manifest.Path, expect Stat, o Owner, mode, mask uint32) error {
-	return f.do("chown", string(p), func() error { return GranterOf(f.FS).Grant(p, expect, o, mode, mask) })
+	return f.do("chown", string(p), func() error { return f.FS.Grant(p, expect, o, mode, mask) })
 }
 
 // As implements Granter.

@@ -20,19 +20,6 @@ type DirAdopter interface {
 	AdoptDir(dir string, p manifest.Path) error
 }
 
-// DirAdopterOf returns the DirAdopter of an FS. If it has none, the result refuses every directory.
-func DirAdopterOf(f FS) DirAdopter {
-	if a, ok := f.(DirAdopter); ok {
-		return a
-	}
-	return noAdopter{}
-}
-
-type noAdopter struct{}
-
-func (noAdopter) CanAdoptDir(string, manifest.Path) error { return errors.ErrUnsupported }
-func (noAdopter) AdoptDir(string, manifest.Path) error    { return errors.ErrUnsupported }
-
 // CanAdoptDir implements DirAdopter.
 func (r *Root) CanAdoptDir(from string, p manifest.Path) error {
 	return r.betweenAlike(from, p, func(fromDir, toDir int) error {

@@ -19,6 +19,10 @@ type FS interface {
 	Mover
 	Flusher
 	Marker
+	Labeler
+	Granter
+	DirAdopter
+	PushedList
 	Shared
 
 	// Check returns ErrRootMissing or ErrRootReplaced if the path of the root no longer

@@ -2,6 +2,7 @@ package vfs
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -54,7 +55,6 @@ func GateOf(f FS) *Gate {
 
 type gatedFS struct {
 	intercepted // by the gatedFS itself
-	noLabels    // a root behind a gate is not local, so it has no label
 	FS          FS
 	gate        *Gate
 	mount       int // the mount on which it was opened; calls that hang in others do not matter
@@ -118,9 +118,11 @@ func (f *gatedFS) Close() error {
 	return hung("close", "", f.gate.closeIn(f.mount, "close", f.FS.Close))
 }
 
-func (f *gatedFS) Identity() (RootIdentity, error) {
-	return ask(f, "stat", "", LabelerOf(f.FS).Identity, nil)
-}
+// A root behind a gate is not local, so it has no label.
+
+func (*gatedFS) ReadLabel() (Label, error) { return Label{}, fs.ErrNotExist }
+func (*gatedFS) WriteLabel(Label) error    { return errors.ErrUnsupported }
+func (*gatedFS) RemoveMarker() error       { return errors.ErrUnsupported }
 
 // gatedFile reads into buffers of its own, because a read that was left behind may still write
 // into its buffer long after its caller got an error.

@@ -256,3 +256,41 @@ func (f intercepted) TakeOver(node, name, as string) error {
 func (f intercepted) DropStager(node string) error {
 	return f.Run(quick("DropStager", "remove", node), func() error { return f.Below().DropStager(node) })
 }
+
+func (f intercepted) Identity() (RootIdentity, error) {
+	return resultOf(f, quick("Identity", "stat", ""), f.Below().Identity)
+}
+
+func (f intercepted) ReadLabel() (Label, error) {
+	return resultOf(f, quick("ReadLabel", "read the label", ""), f.Below().ReadLabel)
+}
+
+func (f intercepted) WriteLabel(l Label) error {
+	return f.Run(slow("WriteLabel", "write the label", ""), func() error { return f.Below().WriteLabel(l) })
+}
+
+func (f intercepted) RemoveMarker() error {
+	return f.Run(slow("RemoveMarker", "remove marker", ""), f.Below().RemoveMarker)
+}
+
+// The FS that As returns would bypass the Interceptor. So an intercepted FS sets only modes, unless it replaces these three methods.
+
+func (f intercepted) As(Owner) FS               { return f }
+func (intercepted) CanGive(Owner) (bool, error) { return false, nil }
+
+func (f intercepted) Grant(p manifest.Path, expect Stat, _ Owner, mode, _ uint32) error {
+	return f.Chmod(p, expect, mode)
+}
+
+// An adopted directory is filled outside of the FS, where an Interceptor sees nothing. So an intercepted FS adopts none.
+
+func (intercepted) CanAdoptDir(string, manifest.Path) error { return errors.ErrUnsupported }
+func (intercepted) AdoptDir(string, manifest.Path) error    { return errors.ErrUnsupported }
+
+func (f intercepted) ReadPushed() ([]byte, error) {
+	return resultOf(f, quick("ReadPushed", "read", pushedName), f.Below().ReadPushed)
+}
+
+func (f intercepted) WritePushed(list func() []byte) error {
+	return f.Run(slow("WritePushed", "write", pushedName), func() error { return f.Below().WritePushed(list) })
+}

@@ -61,23 +61,6 @@ type storedLabel struct {
 	Dir DirIdentity `json:"dir"` // in which it was written
 }
 
-var _, _ Labeler = (*Root)(nil), (*gatedFS)(nil)
-
-// LabelerOf returns the Labeler of an FS. If it has none, the result knows no identity and no label.
-func LabelerOf(f FS) Labeler {
-	if l, ok := f.(Labeler); ok {
-		return l
-	}
-	return noLabels{}
-}
-
-type noLabels struct{}
-
-func (noLabels) Identity() (RootIdentity, error) { return RootIdentity{}, nil }
-func (noLabels) ReadLabel() (Label, error)       { return Label{}, fs.ErrNotExist }
-func (noLabels) WriteLabel(Label) error          { return errors.ErrUnsupported }
-func (noLabels) RemoveMarker() error             { return errors.ErrUnsupported }
-
 // MarkerOf returns the marker of the directory at path, from its file or from a label that is not
 // abandoned. It changes nothing. fs.ErrNotExist if there is none.
 func MarkerOf(path string) ([]byte, error) {

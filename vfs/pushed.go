@@ -1,7 +1,6 @@
 package vfs
 
 import (
-	"io/fs"
 	"os"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -19,21 +18,6 @@ type PushedList interface {
 	// WritePushed replaces the list. It calls list only if the root has a .gatesync directory and may have other writers.
 	WritePushed(list func() []byte) error
 }
-
-var _ PushedList = (*Root)(nil) // a target's root is never behind a gate
-
-// PushedListOf returns the PushedList of an FS. If it has none, the result keeps nothing.
-func PushedListOf(f FS) PushedList {
-	if l, ok := f.(PushedList); ok {
-		return l
-	}
-	return noPushedList{}
-}
-
-type noPushedList struct{}
-
-func (noPushedList) ReadPushed() ([]byte, error)     { return nil, fs.ErrNotExist }
-func (noPushedList) WritePushed(func() []byte) error { return nil }
 
 // ReadPushed implements PushedList.
 func (r *Root) ReadPushed() ([]byte, error) { return r.readInside(pushedName, maxPushed) }

@@ -14,13 +14,8 @@ type findingKind struct {
 
 // findingsOf counts the findings of a node. It leaves out those that another member counts, so that one cause fires one alert.
 func findingsOf(source Source) map[findingKind]int {
-	node, hasFindings := source.(diagnosis.Source)
-	if !hasFindings {
-		return nil
-	}
-
 	counts := map[findingKind]int{}
-	s := node.Diagnosed(context.Background())
+	s := source.Diagnosed(context.Background())
 	for _, f := range s.Findings {
 		if !diagnosis.IsSecondHand(f) {
 			counts[findingKind{f.Code, f.Severity}]++

@@ -1,10 +1,13 @@
 package web
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"testing"
+
+	"github.com/gatesync/gatesync/node/status"
 )
 
 // checkedNode has fixed answers, and records what it is told of the checks.
@@ -46,3 +49,5 @@ func TestServingAddsTheGatewayToReadyz(t *testing.T) {
 		}
 	}
 }
+
+func (*checkedNode) Diagnosed(context.Context) status.Status { return status.Status{} }

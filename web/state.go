@@ -1,10 +1,16 @@
 package web
 
-import "time"
+import (
+	"time"
+
+	"github.com/gatesync/gatesync/internal/report/diagnosis"
+)
 
 // Source returns the present state of the node. Several goroutines call it at the same
 // time, and it must not wait for the disk of a tree.
 type Source interface {
+	diagnosis.Source
+
 	State() State
 	// Unready lists why the gateway beside this node should get no traffic. The list is
 	// empty if it should.

@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/web"
 )
 
@@ -130,3 +131,5 @@ func TestServerAnswersAndStops(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func (fixedSource) Diagnosed(context.Context) status.Status { return status.Status{} }

@@ -53,10 +53,6 @@ func listTree[E any](
 // directory returns that listing. It is for one goroutine until everything was read.
 type listedRoot struct {
 	vfs.FS
-	vfs.Labeler
-	vfs.PushedList
-	vfs.DirAdopter
-	vfs.Granter
 	mu   sync.Mutex
 	dirs map[manifest.Path]listing[vfs.Entry]
 	foot footprint
@@ -64,10 +60,7 @@ type listedRoot struct {
 
 // listRoot lists an open root. Only paths that are not ignored count for its footprint.
 func listRoot(ctx context.Context, root vfs.FS, ignore *manifest.Ignore, mask uint32) *listedRoot {
-	r := &listedRoot{
-		FS: root, Labeler: vfs.LabelerOf(root), PushedList: vfs.PushedListOf(root),
-		DirAdopter: vfs.DirAdopterOf(root), Granter: vfs.GranterOf(root),
-	}
+	r := &listedRoot{FS: root}
 	r.dirs = listTree(ctx, &r.foot, func(dir manifest.Path, foot *footprint) ([]vfs.Entry, []manifest.Path, error) {
 		var below []manifest.Path
 		entries, err := root.ReadDir(dir)

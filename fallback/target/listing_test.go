@@ -10,7 +10,6 @@ import (
 // maskRecorder is an empty root that notes the last ACL mask that it was given.
 type maskRecorder struct {
 	vfs.FS
-	vfs.Granter
 	mask uint32
 }
 
@@ -29,7 +28,7 @@ func TestListedRootPassesOnTheACLMask(t *testing.T) {
 	}
 	root := &maskRecorder{}
 	listed := listRoot(t.Context(), root, ignore, 0o777)
-	if err := vfs.GranterOf(listed).Grant("key", vfs.Stat{}, vfs.Owner{}, 0o700, 0o040); err != nil || root.mask != 0o040 {
+	if err := listed.Grant("key", vfs.Stat{}, vfs.Owner{}, 0o700, 0o040); err != nil || root.mask != 0o040 {
 		t.Errorf("the root got the mask %o: %v", root.mask, err)
 	}
 }

@@ -154,7 +154,7 @@ func (t *Tree) ifGivable(root vfs.FS, c access.Class, id uint32) *uint32 {
 	can, tried := t.accounts.canChown.Load(localID{c, id})
 	if !tried {
 		var err error
-		if can, err = vfs.GranterOf(root).CanGive(pick(c, vfs.Owner{UID: &id}, vfs.Owner{GID: &id})); err == nil {
+		if can, err = root.CanGive(pick(c, vfs.Owner{UID: &id}, vfs.Owner{GID: &id})); err == nil {
 			t.accounts.canChown.Store(localID{c, id}, can)
 		}
 	}
@@ -193,7 +193,7 @@ func (t *Tree) modeFor(root vfs.FS, e manifest.Entry) uint32 {
 // owning returns the root that gives a new file the accounts of a job.
 func (a *applier) owning(j *stepJob) vfs.FS {
 	if o := a.t.ownerFor(a.fs, j.step.New.Entry, j.step.Expect.Entry); o != (vfs.Owner{}) {
-		return vfs.GranterOf(a.fs).As(o)
+		return a.fs.As(o)
 	}
 	return a.fs
 }
@@ -204,7 +204,7 @@ func (t *Tree) grant(root vfs.FS, p manifest.Path, st vfs.Stat, e, old manifest.
 	if e.ACLMask&manifest.ExactMask == 0 && (st.Mode&^st.MaskOnly^mode)&0o070 == 0 {
 		mask |= st.MaskOnly
 	}
-	return vfs.GranterOf(root).Grant(p, st, t.ownerFor(root, e, old), mode, mask)
+	return root.Grant(p, st, t.ownerFor(root, e, old), mode, mask)
 }
 
 // completeAccess gives the path of a finished step the accounts and the mask that it still lacks, and records

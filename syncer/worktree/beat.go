@@ -93,7 +93,7 @@ func (k *rootKeeper) tend(g *OpenedRoot, alone func(vfs.FS) bool) (changed bool,
 		}
 		k.logger.Info("removing .gatesync from the tree, which does not need it any more")
 	}
-	return true, vfs.LabelerOf(g.FS).RemoveMarker()
+	return true, g.FS.RemoveMarker()
 }
 
 func (k *rootKeeper) savePlace(place rootPlace) error {

@@ -196,7 +196,7 @@ func (k *rootKeeper) reopen(g *OpenedRoot) (Found, error) {
 	if err != nil {
 		return Found{}, err
 	}
-	identity, err := vfs.LabelerOf(root).Identity()
+	identity, err := root.Identity()
 	if err != nil {
 		_ = root.Close()
 		return Found{}, err
@@ -322,7 +322,7 @@ func (k *rootKeeper) checkPlace(root vfs.FS, m storedMarker, outdated, watched, 
 
 // locate describes a root that has a valid marker.
 func (k *rootKeeper) locate(root vfs.FS, marker string) (rootPlace, error) {
-	identity, err := vfs.LabelerOf(root).Identity()
+	identity, err := root.Identity()
 	if err != nil {
 		return rootPlace{}, err
 	}

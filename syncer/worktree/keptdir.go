@@ -46,7 +46,7 @@ func (keptError) Unwrap() error { return ErrNoMarker }
 // when the root was last in use. A backup that was unpacked since then does neither.
 func (k *rootKeeper) IsKept(dir vfs.FS) bool {
 	saved := k.savedPlace()
-	here, err := vfs.LabelerOf(dir).Identity()
+	here, err := dir.Identity()
 	if err != nil || !saved.Local || !saved.Other(here) {
 		return false
 	}

@@ -76,7 +76,7 @@ type storedMarker struct {
 func (k *rootKeeper) readMarker(root vfs.FS) (m storedMarker, content []byte, err error) {
 	content, err = root.ReadMarker()
 	if m.file = err == nil; m.file && k.savedPlace().Labeled {
-		here, err := vfs.LabelerOf(root).Identity()
+		here, err := root.Identity()
 		if err != nil {
 			return m, nil, err
 		}
@@ -86,7 +86,7 @@ func (k *rootKeeper) readMarker(root vfs.FS) (m storedMarker, content []byte, er
 	if !m.stray && !errors.Is(err, fs.ErrNotExist) {
 		return m, content, err
 	}
-	label, err := vfs.LabelerOf(root).ReadLabel()
+	label, err := root.ReadLabel()
 	if err == nil {
 		m.label = &label
 	}
@@ -224,5 +224,5 @@ func (k *rootKeeper) writeLabel(root vfs.FS, m Marker) error {
 	if err != nil {
 		return err
 	}
-	return vfs.LabelerOf(root).WriteLabel(vfs.Label{Marker: b, Records: k.labels.records})
+	return root.WriteLabel(vfs.Label{Marker: b, Records: k.labels.records})
 }

@@ -76,7 +76,7 @@ func (t *Target) StageNewDirs(dir string, steps []loop.Step) (*NewDirs, error) {
 		steps = slices.Clone(steps)
 		loop.Arrange(steps, t.order)
 		for i, list := range findWholeDirs(steps) {
-			if canAdoptAt(vfs.DirAdopterOf(g.FS), dir, steps[list[0]].Path) {
+			if canAdoptAt(g.FS, dir, steps[list[0]].Path) {
 				n.add(filepath.Join(dir, strconv.Itoa(i)), steps, list)
 			}
 		}

@@ -62,15 +62,19 @@ func TestWhichDirectoriesArePlacedAsAWhole(t *testing.T) {
 // adoptingFS lets an injector see AdoptDir, too.
 type adoptingFS struct {
 	vfs.FS
-	vfs.DirAdopter
+	root   vfs.DirAdopter
 	faults errorfs.Injector
+}
+
+func (f adoptingFS) CanAdoptDir(from string, p manifest.Path) error {
+	return f.root.CanAdoptDir(from, p)
 }
 
 func (f adoptingFS) AdoptDir(dir string, p manifest.Path) error {
 	if err := f.faults.Op("AdoptDir", string(p)); err != nil {
 		return err
 	}
-	return f.DirAdopter.AdoptDir(dir, p)
+	return f.root.AdoptDir(dir, p)
 }
 
 // newDirsFixture is a target that gets the directories a and b.

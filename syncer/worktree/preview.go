@@ -33,7 +33,7 @@ func PreviewTarget(cfg Config, fresh bool) (*Target, error) {
 		if err != nil {
 			return nil, err
 		}
-		return &previewRoot{FS: root, Labeler: vfs.LabelerOf(root), PushedList: vfs.PushedListOf(root)}, nil
+		return &previewRoot{FS: root}, nil
 	}, Marker{Format: markerFormat, Cluster: cfg.ClusterID, Tree: cfg.TreeID, Generation: cfg.Generation}, t.logger)
 	target := &Target{tree: t, ancestors: loop.NewAncestorMap(), busyTimeout: busyTimeout, stopRecords: func() {}}
 	if target.missing = cfg.OpenRoot == nil; target.missing {
@@ -75,16 +75,9 @@ func peekRecords(file string) (recordState, error) {
 // previewRoot is a root that keeps a new marker in memory. It is for one goroutine.
 type previewRoot struct {
 	vfs.FS
-	vfs.Labeler
-	vfs.PushedList
 	marker []byte
 	label  *vfs.Label
 }
-
-var (
-	_ vfs.Labeler    = (*previewRoot)(nil)
-	_ vfs.PushedList = (*previewRoot)(nil)
-)
 
 func (r *previewRoot) WriteMarker(content []byte) error { r.marker = content; return nil }
 func (r *previewRoot) WriteLabel(l vfs.Label) error     { r.label = &l; return nil }
@@ -100,7 +93,7 @@ func (r *previewRoot) ReadLabel() (vfs.Label, error) {
 	if r.label != nil {
 		return *r.label, nil
 	}
-	return r.Labeler.ReadLabel()
+	return r.FS.ReadLabel()
 }
 
 func (r *previewRoot) MarkerIdentity() (vfs.DirIdentity, error) {

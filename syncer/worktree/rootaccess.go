@@ -93,7 +93,7 @@ func (t *Tree) narrowRoot(root vfs.FS, like manifest.Entry) error {
 		}
 	}
 
-	if err := vfs.GranterOf(root).Grant("", st, o, mode, 0); err != nil && !errors.Is(err, fs.ErrPermission) {
+	if err := root.Grant("", st, o, mode, 0); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
 	t.noteRoot(root)

@@ -89,7 +89,7 @@ func (k *rootKeeper) tendTarget() {
 	k.mu.Unlock()
 	k.Tend(func(vfs.FS) bool { return true })
 	if k.savedPlace().Labeled {
-		_ = k.use(func(root vfs.FS) error { return vfs.LabelerOf(root).RemoveMarker() }) // the next opening tries again
+		_ = k.use(func(root vfs.FS) error { return root.RemoveMarker() }) // the next opening tries again
 	}
 }
 
@@ -104,13 +104,13 @@ func (t *Target) Close() error {
 
 // ReadPushed returns the root's vfs.PushedList, or nil if that cannot be read.
 func (t *Target) ReadPushed() (list []byte) {
-	_ = t.tree.root.use(func(root vfs.FS) (err error) { list, err = vfs.PushedListOf(root).ReadPushed(); return err })
+	_ = t.tree.root.use(func(root vfs.FS) (err error) { list, err = root.ReadPushed(); return err })
 	return list
 }
 
 // WritePushed replaces the root's vfs.PushedList.
 func (t *Target) WritePushed(list func() []byte) error {
-	return t.tree.root.use(func(root vfs.FS) error { return vfs.PushedListOf(root).WritePushed(list) })
+	return t.tree.root.use(func(root vfs.FS) error { return root.WritePushed(list) })
 }
 
 // Known returns how many entries the tree had after the last push.

@@ -7,7 +7,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // maxWholeDirFile is the size of the largest file in a directory that is placed as a whole.
@@ -64,7 +63,7 @@ func (a *applier) placeWhole(j *stepJob, d *wholeDir) {
 		}
 		d.ended = append(d.ended, loop.StepResult{Path: m.step.Path, Outcome: loop.StepDone, Ancestor: new(m.step.Ancestor(stamp))})
 	}
-	if a.writable(j.step.Path, func() error { return vfs.DirAdopterOf(a.fs).AdoptDir(d.path, j.step.Path) }) == nil {
+	if a.writable(j.step.Path, func() error { return a.fs.AdoptDir(d.path, j.step.Path) }) == nil {
 		j.treeChanged = true
 		j.end(loop.StepDone, nil)
 		return

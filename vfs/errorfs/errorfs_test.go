@@ -183,6 +183,15 @@ func everything(f vfs.FS) map[string]error {
 	one("ReadMarker", b, err)
 	_, err = f.MarkerIdentity()
 	did("MarkerIdentity", err)
+	_, err = f.Identity()
+	did("Identity", err)
+	did("WritePushed", f.WritePushed(func() []byte { return nil }))
+	_, err = f.ReadPushed()
+	did("ReadPushed", unlessAbsent(err))
+	did("WriteLabel", unlessAbsent(f.WriteLabel(vfs.Label{Marker: []byte("{}")})))
+	_, err = f.ReadLabel()
+	did("ReadLabel", unlessAbsent(err))
+	did("RemoveMarker", unlessAbsent(f.RemoveMarker()))
 	return errs
 }
 
@@ -200,6 +209,14 @@ func cloned(with func(*os.File) error) error {
 	return err
 }
 
+// unlessAbsent drops the errors of a record that this root or its file system does not have.
+func unlessAbsent(err error) error {
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
+}
+
 // operations lists the methods of the interfaces of vfs, so that no new method is forgotten.
 // It leaves out those that an Injector is not asked about.
 func operations() (names []string) {
@@ -212,6 +229,7 @@ func operations() (names []string) {
 		}
 	}
 	untouched := []string{"Capabilities", "Path", "Close", "File.Fd", "File.Opened", "WFile.Ino"}
+	untouched = append(untouched, "As", "CanGive", "Grant", "CanAdoptDir", "AdoptDir") // Grant is a Chmod, and the others do nothing
 	return slices.DeleteFunc(names, func(op string) bool { return slices.Contains(untouched, op) })
 }
 

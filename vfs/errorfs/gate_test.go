@@ -42,6 +42,9 @@ func TestGatedFSWhateverHangs(t *testing.T) {
 		if slices.Contains([]string{LeaseIntact, LeaseGive}, op) {
 			continue // these calls do not go through the gate
 		}
+		if slices.Contains([]string{"ReadLabel", "WriteLabel", "RemoveMarker"}, op) {
+			continue // a root behind a gate has no label, so these ask no file system
+		}
 		t.Run(op, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := Hang(op)

@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/web"
 	"github.com/gatesync/gatesync/web/page"
 )
@@ -214,3 +215,5 @@ func TestPageWorksWithoutJavaScript(t *testing.T) {
 		t.Fatalf("%v: %s", err, text)
 	}
 }
+
+func (noMetrics) Diagnosed(context.Context) status.Status { return status.Status{} }

@@ -366,7 +366,6 @@ func (s *sweeper) takeOver(ctx context.Context, v worktree.Surveyed) (u loop.Upd
 // pinnedRoot is a directory that stays open because hooks.switch may mount another one over it.
 type pinnedRoot struct {
 	vfs.FS
-	vfs.Labeler
 	dir string
 }
 
@@ -382,7 +381,7 @@ func (*pinnedRoot) Close() error { return nil }
 func (m *Mover) pin(dir string) {
 	m.unpin()
 	if root, err := vfs.NewGate(dir).OpenRoot(m.cfg.RootOptions); err == nil {
-		m.pinned = &pinnedRoot{FS: root, Labeler: vfs.LabelerOf(root), dir: dir}
+		m.pinned = &pinnedRoot{FS: root, dir: dir}
 	}
 }
 

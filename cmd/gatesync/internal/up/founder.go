@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/host/platform"
 	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/web"
 )
@@ -142,6 +143,9 @@ type healthSource struct {
 
 func (h healthSource) State() web.State { return web.State{Name: h.name} }
 func (h healthSource) Stuck() []string  { return nil }
+
+// Diagnosed implements web.Source. A node without a cluster has no findings.
+func (healthSource) Diagnosed(context.Context) status.Status { return status.Status{} }
 
 func (h healthSource) Unready() []string {
 	return []string{"this node belongs to no cluster yet: it is waiting for " + *h.founder.waitsFor.Load()}
