@@ -26,7 +26,9 @@ const (
 
 // keepForever keeps the history of a fixture on any date. Its cluster has one member, so no member can be
 // forgotten, and no handshake needs its certificates.
-const keepForever = "GATESYNC_HISTORY_KEEP=2000000h"
+const keepForever = "GATESYNC_HISTORY_KEEP=" + forever
+
+const forever = "2000000h"
 
 // fixture is an unpacked archive of testdata/releases.
 type fixture struct {
@@ -50,14 +52,47 @@ func TestPromise_NoLoss_WhatEachReleaseStoredOpens(t *testing.T) {
 		} {
 			t.Run(strings.TrimSuffix(filepath.Base(archive), ".tar.gz")+"/"+part, func(t *testing.T) {
 				t.Parallel()
-				f := fixture{t, tempDir(t)}
-				f.run("tar", "--xattrs", "--no-same-owner", "--same-permissions", "-xzf", archive, "-C", f.dir)
-				f.claim("tree", "data/trees/server.db")
-				f.claim("target", "target-data/trees/tree/records")
-				check(f)
+				check(unpackFixture(t, archive))
 			})
 		}
 	}
+}
+
+// A member of 1.3.0 that never returns holds the log at format 8. Edits wait until it is removed.
+//
+//test:medium
+func TestAnOldLogTakesChangesOnceItsDeadMemberIsRemoved(t *testing.T) {
+	t.Parallel()
+	f := unpackFixture(t, "testdata/releases/dead-member/1.3.0.tar.gz")
+	n := f.node(emptyCluster(t), "data", "tree")
+	n.vars = append(n.vars, "GATESYNC_FORGET_AFTER="+forever)
+	n.start()
+	n.waitFormat(8, newestFormat, "dead")
+
+	before := n.revision()
+	write(t, n.tree, "waits.xml", "an edit\n")
+	if a := n.ask("wait", "--timeout", "3s"); a.code == 0 || n.revision() != before {
+		t.Errorf("the old log takes an edit: %+v", a)
+	}
+	if a := n.ask("status"); !strings.Contains(a.stdout, "commits no changes") {
+		t.Errorf("the status does not say why: %+v", a)
+	}
+
+	n.must("remove", "dead")
+	n.waitFormat(newestFormat, newestFormat)
+	n.waits()
+	if n.revision() == before {
+		t.Error("the edit is not committed")
+	}
+}
+
+func unpackFixture(t *testing.T, archive string) fixture {
+	t.Helper()
+	f := fixture{t, tempDir(t)}
+	f.run("tar", "--xattrs", "--no-same-owner", "--same-permissions", "-xzf", archive, "-C", f.dir)
+	f.claim("tree", "data/trees/server.db")
+	f.claim("target", "target-data/trees/tree/records")
+	return f
 }
 
 func (f fixture) path(name string) string { return filepath.Join(f.dir, name) }

@@ -30,11 +30,11 @@ func (s *Store) checkFormat(cmd *pb.Command) error {
 }
 
 // leadsToUpgrade reports whether a cluster may need a command to reach a newer format. Members announce their
-// versions, the members that stay old are removed, and a cluster without a majority is recovered.
+// versions, those that stay old lose their vote and are removed, and a cluster without a majority is recovered.
 func leadsToUpgrade(cmd *pb.Command) bool {
 	switch cmd.GetDo().(type) {
 	case *pb.Command_Noop, *pb.Command_SetFormat, *pb.Command_PutMember,
-		*pb.Command_RemoveMember, *pb.Command_ForgetMember, *pb.Command_BeginIncarnation:
+		*pb.Command_SetRole, *pb.Command_RemoveMember, *pb.Command_ForgetMember, *pb.Command_BeginIncarnation:
 		return true
 	}
 	return false
