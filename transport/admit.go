@@ -111,10 +111,6 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 	// as it likes.
 	m := s.cfg.Identity.now.Load()
 	v, err = s.judge(in.peerConn, in.raw.RemoteAddr().String(), m, in.presented)
-	isDaemon := in.is.Nonce != ""
-	if v == verdictOK && isDaemon && s.cfg.Compare != nil && in.summary == nil { // each release since 1.0.0 compares logs
-		return verdictTooOld, "", tooOldMember(in.raw.RemoteAddr().String())
-	}
 	if v == verdictOK || v == verdictNotMember && in.peer != "" { // this node's log may have lost the caller's admission
 		if err := s.hearLog(in); err != nil {
 			return verdictHistory, "", err
@@ -124,6 +120,10 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 		return v, "", err
 	}
 	v, other = s.judgeRun(in, slices.Concat(in.chain[1:], m.roots))
+	isDaemon := in.is.Nonce != ""
+	if v == verdictOK && isDaemon && s.cfg.Compare != nil && in.summary == nil { // each release since 1.0.0 compares logs
+		return verdictTooOld, "", tooOldMember(in.raw.RemoteAddr().String())
+	}
 	return v, other, nil
 }
 

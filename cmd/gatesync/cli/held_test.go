@@ -47,11 +47,13 @@ func TestJoinLine(t *testing.T) {
 }
 
 func TestAppliedLineSetsFailedNodesApart(t *testing.T) {
-	res := &pb.WaitResponse{Revision: 5, Applied: []string{"gw", "gw2"}}
+	res := &pb.WaitResponse{Revision: 5, Nodes: []*pb.NodeOutcome{
+		{Name: "gw", State: pb.NodeOutcome_APPLIED}, {Name: "gw2", State: pb.NodeOutcome_APPLIED},
+	}}
 	if got := appliedLine(res); got != "revision 5 is applied by gw, gw2" {
 		t.Error(got)
 	}
-	res.Failed = []string{"gw2: tree conf: apply has failed"}
+	res.Nodes[1].Reason = pb.NodeOutcome_HOOK_FAILED
 	if got := appliedLine(res); got != "revision 5 is applied by gw\nits files are on gw2, but a hook has failed there" {
 		t.Error(got)
 	}

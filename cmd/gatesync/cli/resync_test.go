@@ -8,12 +8,14 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/internal/host/platform"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 	"github.com/gatesync/gatesync/node"
+	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -48,11 +50,20 @@ func TestResyncOutlastsADaemonThatStopsAtItsStart(t *testing.T) {
 
 func TestARepeatableCommandAsksARestartedDaemonAgain(t *testing.T) {
 	t.Parallel()
-	ctx := platform.With(t.Context(), platform.Host{Network: new(closingDaemon)})
+	dir := t.TempDir()
+	socket, err := local.Listen(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := grpc.NewServer()
+	pb.RegisterProgramServer(server, local.ProgramServer{})
+	go func() { _ = server.Serve(socket) }() // it ends with Stop
+	t.Cleanup(server.Stop)
+
 	for repeatable, want := range map[bool]int{false: 1, true: 2} {
 		calls := 0
 		use := nodeUse{VisitOptions: node.VisitOptions{Repeatable: repeatable}}
-		err := (&app{dataDir: t.TempDir()}).withNode(ctx, use, func(context.Context, pb.LocalClient) error {
+		err := (&app{dataDir: dir}).withNode(t.Context(), use, func(context.Context, pb.LocalClient) error {
 			if calls++; calls == 1 {
 				return status.Error(codes.Unavailable, "the daemon stops")
 			}
@@ -62,12 +73,4 @@ func TestARepeatableCommandAsksARestartedDaemonAgain(t *testing.T) {
 			t.Errorf("repeatable %t: %d calls, want %d: %v", repeatable, calls, want, err)
 		}
 	}
-}
-
-// closingDaemon accepts every connection, and closes it.
-type closingDaemon struct{ platform.Network }
-
-func (closingDaemon) Dial(context.Context, string, string) (net.Conn, error) {
-	conn, other := net.Pipe()
-	return conn, other.Close()
 }
