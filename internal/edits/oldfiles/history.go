@@ -18,6 +18,9 @@ type pathChange struct {
 func changesOf(f Facts) map[manifest.Path][]pathChange {
 	changes := map[manifest.Path][]pathChange{}
 	for _, commit := range slices.Backward(f.History) {
+		if commit.Origin == manifest.UntrackOrigin() { // its files have stayed on the disks, so they undo nothing
+			continue
+		}
 		for _, c := range commit.Changes {
 			if _, found := f.Findings[c.Path]; found && !sameContent(c.Old.Entry, c.New) {
 				changes[c.Path] = append(changes[c.Path], pathChange{commit.Revision, commit.Time, c.Old.Entry})
