@@ -51,6 +51,9 @@ func (n *node) loopConfig() loop.Config {
 		cfg.Drafts = true
 		cfg.BusyAfter = busyAfter
 	}
+	if opt.drafts && n.index%2 == 1 { // the end of the quiet time stands for the writer's reload there
+		cfg.IsRoutine = func(p manifest.Path) bool { return p == busyFile }
+	}
 	if opt.stockFiles {
 		cfg.OtherVersion = otherVersion
 	}
