@@ -77,7 +77,8 @@ func compileRelease(t *testing.T, version string) string {
 	t.Helper()
 	dir := releaseSource(t)
 	bin := filepath.Join(dir, "gatesync")
-	mustBuild(t, "go", "build", "-C", dir, "-trimpath", "-buildvcs=false", "-ldflags=-s -w -X main.version="+version, "-o", bin, "./cmd/gatesync")
+	linker := "-ldflags=-s -w -X main.version=" + version
+	mustBuild(t, "go", "build", "-C", dir, "-trimpath", "-buildvcs=false", linker, "-o", bin, "./cmd/gatesync")
 	return bin
 }
 

@@ -57,8 +57,8 @@ func TestOlderClusterUpgradesThroughTheLastRelease(t *testing.T) {
 		}
 		return err
 	})
-	write(t, old.tree, "meanwhile.xml", "older nodes go on\n")
-	eventually(t, patience, "the older nodes go on", func() error { return checkFile(c.nodes[1].tree, "meanwhile.xml", "older nodes go on\n") })
+	write(t, old.tree, "meanwhile.xml", "goes on\n")
+	eventually(t, patience, "the older nodes go on", func() error { return checkFile(c.nodes[1].tree, "meanwhile.xml", "goes on\n") })
 	if content(early.tree, "meanwhile.xml") != "" {
 		t.Error("the upgraded node takes changes from older members")
 	}
