@@ -13,10 +13,6 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// AddTrees adds trees to the settings file. Everything else in the file stays as it is. Nothing is
-// written if the new settings are not valid.
-func AddTrees(dataDir string, trees []Tree) error { return Edit(dataDir, trees, nil, false) }
-
 // Edit is AddTrees and SetAll in one step. A dry run only checks the result.
 func Edit(dataDir string, trees []Tree, pairs [][2]string, dryRun bool) error {
 	change := Change{AddTrees: trees, Set: pairs}
@@ -81,11 +77,6 @@ func withTree(file []byte, t Tree) ([]byte, error) {
 		}
 	}
 	return file, err
-}
-
-// RemoveTree removes a tree from the settings file. Comments and everything else in the file stay.
-func RemoveTree(dataDir, name string) error {
-	return Change{RemoveTrees: []string{name}}.Apply(dataDir, nil)
 }
 
 // withoutTree returns the text of a settings file without one tree.

@@ -38,12 +38,6 @@ func Unset(dataDir, key string) error {
 	return Change{Unset: []string{key}}.Apply(dataDir, nil)
 }
 
-// Restore puts an earlier text of the settings file back. That also undoes the edits of others since then,
-// so refuse a change through Change.Apply instead.
-func Restore(dataDir string, text []byte) error {
-	return editFile(Path(dataDir), func([]byte) ([]byte, error) { return text, nil })
-}
-
 // keyRef is a key of the node or of one of its trees.
 type keyRef struct {
 	leaf

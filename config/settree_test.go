@@ -111,11 +111,11 @@ func TestRemoveAndAddTrees(t *testing.T) {
 					t.Fatalf("%+v, %v", cfg.Trees, err)
 				}
 			}
-			check(config.AddTrees(dir, []config.Tree{added}), 3)
-			check(config.RemoveTree(dir, "a.b"), 2)
-			check(config.RemoveTree(dir, "c"), 1)
-			check(config.RemoveTree(dir, "new"), 0)
-			check(config.AddTrees(dir, []config.Tree{added}), 1)
+			check(addTrees(dir, []config.Tree{added}), 3)
+			check(removeTree(dir, "a.b"), 2)
+			check(removeTree(dir, "c"), 1)
+			check(removeTree(dir, "new"), 0)
+			check(addTrees(dir, []config.Tree{added}), 1)
 			requireComments(t, dir, text)
 		})
 	}
@@ -128,9 +128,9 @@ func TestEditsOfTreesRefuseMistakes(t *testing.T) {
 		"cannot be renamed":              config.Set(dir, "trees.c.name", "d"),
 		"no well-formed pattern":         config.Set(dir, "trees.c.ignore", "[a"),
 		"has no default":                 config.Unset(dir, "trees.c.path"),
-		"already has a tree c":           config.AddTrees(dir, []config.Tree{{Name: "c", Path: "/d"}}),
-		"/c/d":                           config.AddTrees(dir, []config.Tree{{Name: "d", Path: "/c/d"}}),
-		`no tree "d"`:                    config.RemoveTree(dir, "d"),
+		"already has a tree c":           addTrees(dir, []config.Tree{{Name: "c", Path: "/d"}}),
+		"/c/d":                           addTrees(dir, []config.Tree{{Name: "d", Path: "/c/d"}}),
+		`no tree "d"`:                    removeTree(dir, "d"),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -139,4 +139,10 @@ func TestEditsOfTreesRefuseMistakes(t *testing.T) {
 	if b, err := os.ReadFile(config.Path(dir)); string(b) != treeFiles["block"] {
 		t.Errorf("the file has changed: %s %v", b, err)
 	}
+}
+
+func addTrees(dir string, trees []config.Tree) error { return config.Edit(dir, trees, nil, false) }
+
+func removeTree(dir, name string) error {
+	return config.Change{RemoveTrees: []string{name}}.Apply(dir, nil)
 }

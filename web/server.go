@@ -132,9 +132,6 @@ func (s *Server) Close() error {
 	return err
 }
 
-// Handler returns the handler of the server without the status page, for use without a port.
-func Handler(source Source) http.Handler { return routes(Config{Source: source}) }
-
 func routes(cfg Config) *http.ServeMux {
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(collector{cfg.Source}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

@@ -128,9 +128,6 @@ func KeptContent(dataDir, id string, w io.Writer) error {
 	})
 }
 
-// DropKept deletes a conflict. The next push deletes its content.
-func DropKept(dataDir, id string) error { return withKept(dataDir, id, KeptData.Drop) }
-
 // pushConflict is a KeptData in the records and the blob store of pushes.
 type pushConflict struct {
 	KeptItem

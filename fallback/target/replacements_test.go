@@ -16,7 +16,7 @@ func TestATargetWithoutRoomNamesAndFreesItsSavedCopies(t *testing.T) {
 	write(t, b.dst, map[string]string{"a.car": strings.Repeat("edit", 1<<20)})
 	write(t, b.src, map[string]string{"a.car": "2"})
 	b.mustPush()
-	copies, err := target.Kept(b.data)
+	copies, err := target.FindKept(b.data)
 	must(t, err)
 	content := filepath.Join(b.data, "blobs")
 	isStored := func() bool {
@@ -34,7 +34,7 @@ func TestATargetWithoutRoomNamesAndFreesItsSavedCopies(t *testing.T) {
 		t.Errorf("with a saved copy: %v", err)
 	}
 
-	must(t, target.DropKept(b.data, copies[0].ID))
+	must(t, copies[0].Drop())
 	if _, err := b.push(); err == nil || strings.Contains(err.Error(), "saved copies") || isStored() {
 		t.Errorf("after it was dropped: %v", err)
 	}

@@ -203,15 +203,8 @@ func dialSocket(ctx context.Context, dataDir string) (c net.Conn, err error) {
 	return c, err
 }
 
-// Listen opens the socket. The caller has locked the data directory, so Listen may remove
+// ListenOn opens the socket. The caller has locked the data directory, so ListenOn may remove
 // the socket of an earlier daemon.
-func Listen(dataDir string) (*net.UnixListener, error) {
-	ln, err := ListenOn(platform.Host{}, dataDir)
-	socket, _ := ln.(*net.UnixListener) // nil after an error
-	return socket, err
-}
-
-// ListenOn is Listen on any machine.
 func ListenOn(host platform.Host, dataDir string) (net.Listener, error) {
 	if err := os.Remove(Socket(dataDir)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("remove the old socket: %w", err)

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/gatesync/gatesync/internal/host/platform"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -31,7 +32,7 @@ func TestSocketInADeepDirectory(t *testing.T) {
 	if _, err := Dial(t.Context(), dir); !errors.As(err, &off) {
 		t.Errorf("nobody listens: %v", err)
 	}
-	ln, err := Listen(dir)
+	ln, err := ListenOn(platform.Host{}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +55,7 @@ func TestSocketInADeepDirectory(t *testing.T) {
 // such a daemon does not answer.
 func TestDaemonThatDoesNotAnswer(t *testing.T) {
 	dir := t.TempDir()
-	ln, err := Listen(dir)
+	ln, err := ListenOn(platform.Host{}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func TestDaemonThatDoesNotAnswer(t *testing.T) {
 // If the system kills a daemon during a call, the command says that the daemon has ended.
 func TestDaemonThatEndsWhileItAnswers(t *testing.T) {
 	dir := t.TempDir()
-	ln, err := Listen(dir)
+	ln, err := ListenOn(platform.Host{}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +132,7 @@ func TestStoppedProcessIsRecognised(t *testing.T) {
 // Commands recognize an older daemon by the code, and people by the message.
 func TestCallThatTheDaemonLacks(t *testing.T) {
 	dir := t.TempDir()
-	ln, err := Listen(dir)
+	ln, err := ListenOn(platform.Host{}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/gatesync/gatesync/internal/host/platform"
 	"github.com/gatesync/gatesync/internal/members/minversion"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -28,7 +29,7 @@ func TestDialRefusesAnOlderDaemon(t *testing.T) {
 		`{"node": {"version": "custom"}, "format": {"newest": 8}}`: true,
 	} {
 		dir := t.TempDir()
-		ln, err := Listen(dir)
+		ln, err := ListenOn(platform.Host{}, dir)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -92,6 +92,3 @@ func (m *Machine) Ahead() uint32 {
 	defer m.mu.Unlock()
 	return m.ahead
 }
-
-// SupportedFormat returns the newest format that this build understands.
-func SupportedFormat() uint32 { return logformat.Max }

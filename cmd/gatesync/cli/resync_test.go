@@ -51,7 +51,7 @@ func TestResyncOutlastsADaemonThatStopsAtItsStart(t *testing.T) {
 func TestARepeatableCommandAsksARestartedDaemonAgain(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	socket, err := local.Listen(dir)
+	socket, err := local.ListenOn(platform.Host{}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}

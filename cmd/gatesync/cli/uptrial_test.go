@@ -18,6 +18,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/host/platform"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
@@ -90,7 +91,7 @@ func (d *rejoiningDaemon) Doctor(context.Context, *pb.DoctorRequest) (*pb.Doctor
 func TestTheTrialOutlastsARejoin(t *testing.T) {
 	for _, failed := range [][]string{nil, {"the check fails"}} {
 		a, daemon, server := &app{dataDir: t.TempDir()}, &rejoiningDaemon{failed: failed}, grpc.NewServer()
-		socket, err := local.Listen(a.dataDir)
+		socket, err := local.ListenOn(platform.Host{}, a.dataDir)
 		if err != nil {
 			t.Fatal(err)
 		}
