@@ -103,6 +103,7 @@ func (o Observation) finding(a Ancestor) (oldfiles.Finding, bool) {
 	if o.Result == Seen && o.Entry.IsLeaf() {
 		f.Is = o.Entry
 		f.Modified = o.Stamp.MTime
+		f.Changed = o.Stamp.CTime
 	}
 
 	if o.Ignored || o.Result != Seen && o.Result != Gone {

@@ -2,6 +2,7 @@ package oldfiles
 
 import (
 	"errors"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -50,6 +51,8 @@ type Finding struct {
 	// Modified is the mtime of the file, or of the directory from which it is missing. WasModified is the earlier mtime of the file.
 	// Placed is when the earlier file was put there. All are Unix nanoseconds, or 0 if unknown.
 	Modified, WasModified, Placed int64
+	// Changed is the ctime of the file, which no program can set.
+	Changed int64
 }
 
 // Rewritten reports whether the path still has its content.
@@ -64,6 +67,13 @@ func (f Finding) Older() bool {
 		return f.Modified < f.Placed
 	}
 	return f.Modified < f.WasModified
+}
+
+// wasWrittenAfter reports whether the kernel shows that the file got its content and its time together, after it was placed
+// and after some other time. Its time may still look old, because a placed file can get a time that is a little ahead.
+func (f Finding) wasWrittenAfter(at int64) bool {
+	hasOwnTime := time.Duration(f.Changed-f.Modified).Abs() < time.Second
+	return f.Is.IsLeaf() && hasOwnTime && f.Changed >= max(f.Placed, at)
 }
 
 // Facts is what a node knows about the time in which its daemon or its gateway was stopped.
@@ -133,7 +143,7 @@ func Conclude(f Facts) Provenance {
 
 	e := collect(f)
 	switch {
-	case e.older == 0 && e.backdated.paths == 0:
+	case e.older == 0:
 		return Edited
 	case e.keptTimes >= manyFiles && e.backdated.paths > 0 && e.unknown == 0:
 		return e.heldAs()

@@ -143,6 +143,28 @@ func TestConclude(t *testing.T) {
 	}
 }
 
+func TestAnEditRightAfterAPlacementIsNoRestore(t *testing.T) {
+	const placed = int64(2 * time.Second)
+	for name, c := range map[string]struct {
+		modified, changed int64
+		want              Provenance
+	}{
+		"an editor":            {placed, placed, Edited},
+		"rsync -a":             {1, placed, Doubtful},
+		"a volume's old state": {1, 1, Doubtful},
+	} {
+		facts := withFiles(Facts{}, "a=a1, a=a2", "a=a1")
+		found := facts.Findings["a"]
+		found.WasModified = placed + int64(time.Second)
+		found.Modified, found.Changed = c.modified, c.changed
+		facts.Findings["a"] = found
+
+		if got := Conclude(facts); got != c.want {
+			t.Errorf("%s: got verdict %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestFixedTimesShowNoRestore(t *testing.T) {
 	facts := withFiles(Facts{}, "a=a1 b=b1, a=a2, b=b2", "a=a1~ b=b1~")
 	for p, found := range facts.Findings {

@@ -106,11 +106,11 @@ func collect(f Facts) (e evidence) {
 			}
 		}
 
-		if found.Older() && !found.Rewritten() {
+		undone := undoneBy(found, changes[p])
+		if hasGoneBack(found, undone) {
 			e.older++
 		}
 
-		undone := undoneBy(found, changes[p])
 		switch {
 		case found.Rewritten():
 			e.rewritten++
@@ -140,6 +140,17 @@ func collect(f Facts) (e evidence) {
 	e.keepsLaterUpdate = keepsLaterUpdate(f, e.undone.revisions)
 	e.mostWritten = len(f.Findings) > f.Untouched
 	return e
+}
+
+// hasGoneBack reports whether a path has other content with an older time than before, or than the changes that it undoes.
+func hasGoneBack(found Finding, undone []pathChange) bool {
+	var undoneAt int64
+	if len(undone) > 0 {
+		undoneAt = undone[0].time
+	}
+
+	predatesUndone := found.Is.IsLeaf() && found.Modified != 0 && found.Modified <= undoneAt
+	return !found.Rewritten() && (found.Older() || predatesUndone) && !found.wasWrittenAfter(undoneAt)
 }
 
 func (e *evidence) addUndo(found Finding, undone []pathChange) {
