@@ -12,6 +12,9 @@ import (
 	"time"
 )
 
+// nextFormat is the format that only the program of nextVersion understands.
+const nextFormat = newestFormat + 1
+
 // formats is the part of the status about the format of the log.
 type formats struct {
 	Format struct {
@@ -66,12 +69,12 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 		c.waitVoters(3)
 	}
 	first := c.leader(20 * time.Second)
-	first.waitFormat(9, 9)
+	first.waitFormat(newestFormat, newestFormat)
 	replace(first)
 	first.term() // the old version may return until the cluster uses the new format
 	first.bin = ""
 	first.start()
-	first.waitFormat(9, 9)
+	first.waitFormat(newestFormat, newestFormat)
 	c.waitVoters(3)
 	// yields restarts n until another node leads, because a busy machine may elect n again.
 	yields := func(n *node) (leader *node) {
@@ -88,7 +91,7 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 	}
 	yields(first)
 	replace(first) // now the leader is old, and this node is new
-	first.waitFormat(9, 10, others(c, first)...)
+	first.waitFormat(newestFormat, nextFormat, others(c, first)...)
 	second := yields(first)
 	c.spreads(first, "under-an-old-leader")
 	replace(second)
@@ -100,8 +103,8 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 	}
 	yields(old) // now the leader is new, and this node is old
 	c.spreads(old, "under-a-new-leader")
-	first.waitFormat(9, 10, old.name)
-	old.waitFormat(9, 9)
+	first.waitFormat(newestFormat, nextFormat, old.name)
+	old.waitFormat(newestFormat, newestFormat)
 
 	// The old node gets a snapshot of the new version, because it was down for longer than the
 	// leader's log reaches back.
@@ -130,8 +133,8 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 		}
 		return nil
 	})
-	first.waitFormat(9, 10, old.name)               // it counts although it is down
-	old.vars = []string{"GATESYNC_LOG_LEVEL=debug"} // Raft logs the snapshot only at this level
+	first.waitFormat(newestFormat, nextFormat, old.name) // it counts although it is down
+	old.vars = []string{"GATESYNC_LOG_LEVEL=debug"}      // Raft logs the snapshot only at this level
 	old.start()
 	c.waitVoters(3)
 	c.spreads(old, "behind-a-snapshot")
@@ -142,7 +145,7 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 		}
 		return err
 	})
-	old.waitFormat(9, 9)
+	old.waitFormat(newestFormat, newestFormat)
 
 	old.term()
 	backup := filepath.Join(c.dir, "old-backup")
@@ -152,7 +155,7 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 	old.bin = next
 	old.start()
 	for _, n := range c.nodes {
-		n.waitFormat(10, 10)
+		n.waitFormat(nextFormat, nextFormat)
 	}
 	c.spreads(old, "in-the-new-format")
 	sameLogs(t, c)
