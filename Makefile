@@ -69,7 +69,7 @@ docs: ## writes the generated parts of the manual
 
 screenshots: ## the status page in all sizes and colours in bin/screenshots, and the README's from a running cluster; as root, with chromium
 	mkdir -p bin/screenshots
-	GATESYNC_SCREENSHOTS=$(CURDIR)/bin/screenshots go test -count=1 -run 'InABrowser|^TestReadme$$' ./web/page ./integration ./integration/guides
+	GATESYNC_SCREENSHOTS=$(CURDIR)/bin/screenshots go test -count=1 -run 'InABrowser|^TestReadme$$' ./internal/web/page ./integration ./integration/guides
 	cp bin/screenshots/status-page.png docs/status-page.png
 
 test-unit: ## the tests without other processes, under the race detector

@@ -8,11 +8,11 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/pieces"
+	"github.com/gatesync/gatesync/internal/store/records"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/records"
 )
 
 // maxRecord is the largest size of a record, in bytes. The trailer can be a long list.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"io"
 
+	"github.com/gatesync/gatesync/internal/store/records"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/records"
 )
 
 // PeekRules returns the presets and patterns in the header of a backup, and a reader of the whole backup.

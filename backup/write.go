@@ -11,11 +11,11 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/base/pieces"
+	"github.com/gatesync/gatesync/internal/base/work"
+	"github.com/gatesync/gatesync/internal/store/records"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/records"
-	"github.com/gatesync/gatesync/work"
 )
 
 // Format is the newest format that Write writes and Read reads.

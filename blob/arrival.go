@@ -11,7 +11,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/host/directio"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // MinArrival is the size from which it pays to copy a blob while it arrives.
@@ -29,7 +28,7 @@ type Arrival struct {
 
 	file   *os.File // the readers' own
 	chunks *chunkRing
-	grown  wait.Broadcast
+	grown  await.Broadcast
 
 	isForTree bool        // it was delivered by Arrivals
 	isCopied  atomic.Bool // CopyTo has begun

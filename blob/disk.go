@@ -7,7 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/host/oldkernel"
 	"github.com/gatesync/gatesync/internal/host/space"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // disk holds the calls into the system that can fail. Tests replace single functions.

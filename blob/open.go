@@ -14,8 +14,8 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Open opens the store in dir, or makes a new one. When it returns, all blobs in the store
@@ -35,14 +35,14 @@ func open(dir string, o Options, d disk) (_ *Store, err error) {
 		opts:   o,
 		logger: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
 		disk:   d,
-		room:   spaceGuard{dir: dir, reserve: o.Reserve, space: d.space, low: wait.NewSignal()},
+		room:   spaceGuard{dir: dir, reserve: o.Reserve, space: d.space, low: await.NewSignal()},
 		index:  newIndex(),
 		packs:  map[uint32]*pack{},
 
 		pending:  map[manifest.Digest]struct{}{},
 		suspects: map[manifest.Digest]struct{}{},
 
-		hurtPacks: map[uint32]struct{}{}, hurt: wait.NewSignal(),
+		hurtPacks: map[uint32]struct{}{}, hurt: await.NewSignal(),
 	}
 	s.buffers.New = func() any { return new(make([]byte, headerSize+o.SmallLimit+1)) }
 	s.packing.New = func() any { return new(make([]byte, headerSize+s2.MaxEncodedLen(int(o.SmallLimit)))) }

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/testbed/powercut"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/testkit/powercut"
 )
 
 // powerCutter cuts the power at the nth operation of a store's disk. A new function in type disk

@@ -7,8 +7,8 @@ import (
 	"os"
 	"sync"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // copyChunk is how much of a large blob is copied at a time.

@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/host/space"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // spaceGuard keeps the reserve free. Asking the file system for each small blob would take as long
@@ -20,7 +20,7 @@ type spaceGuard struct {
 	space   func(dir string) (space.Space, error)
 	spare   func() bool // removes files that are not needed; false if there are none
 
-	low wait.Signal // see Store.Low
+	low await.Signal // see Store.Low
 
 	mu      sync.Mutex
 	granted int64 // bytes that may still be taken without asking

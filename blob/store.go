@@ -9,8 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Options configures Open. The zero value is ready for use.
@@ -69,7 +69,7 @@ type Store struct {
 	used    int64                        // on disk
 
 	hurtPacks map[uint32]struct{} // guarded by mu: damage was found in them
-	hurt      wait.Signal         // see Hurt
+	hurt      await.Signal        // see Hurt
 	corrupt   atomic.Uint64       // see Corrupt
 
 	hashed   atomic.Uint64 // see Hashed

@@ -7,8 +7,8 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/internal/host/access"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // NoWiderThan is Restrict for a directory that Open has made. Another one stays as it is.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/gatesync/gatesync/internal/host/access"
 	"github.com/gatesync/gatesync/internal/host/oldkernel"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // stageName is the directory inside of the target in which entries are staged. Hot

@@ -15,6 +15,6 @@
 //
 // # Who calls it
 //
-// The command uses Dir, and package node/release uses Copy. One goroutine at a time uses
+// The command uses Dir, and package internal/rollout/release uses Copy. One goroutine at a time uses
 // either of them. A lock on the directory of a Dir keeps a second process out.
 package checkout

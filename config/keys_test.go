@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/base/setting"
+	"github.com/gatesync/gatesync/config/setting"
 )
 
 func TestEachKeyHasOneEffect(t *testing.T) {
@@ -17,7 +17,7 @@ func TestEachKeyHasOneEffect(t *testing.T) {
 		rows := slices.Concat(table[setting.Live], table[setting.Reopen], table[setting.Restart])
 		slices.Sort(keys)
 		if slices.Sort(rows); !slices.Equal(rows, keys) {
-			t.Errorf("%s has the keys\n%q\nand internal/base/setting has\n%q", of, keys, rows)
+			t.Errorf("%s has the keys\n%q\nand config/setting has\n%q", of, keys, rows)
 		}
 	}
 }

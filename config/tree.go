@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/base/setting"
+	"github.com/gatesync/gatesync/config/setting"
 )
 
 // ParseTree reads the --tree flag:

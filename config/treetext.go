@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/base/setting"
+	"github.com/gatesync/gatesync/config/setting"
 )
 
 // Settings returns the hooks that are set, as lines of a settings file.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/share"
-	"github.com/gatesync/gatesync/testkit/poll"
+	"github.com/gatesync/gatesync/internal/testbed/poll"
 )
 
 // gigabit is what a network cable carries in a second.

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/fallback/blocks"
+	"github.com/gatesync/gatesync/fallback/delta"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 )

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/fallback/blocks"
+	"github.com/gatesync/gatesync/fallback/delta"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )

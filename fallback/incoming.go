@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/linkstate"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // incomingBlobs are the blobs that are arriving now. A node does not request what

@@ -16,7 +16,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // laneClass is the kind of batch that a lane sends. Each class has its own stream, so no batch waits
@@ -107,7 +106,7 @@ type session struct {
 	dog    *watchdog
 	window *window
 	cut    cutter
-	wake   wait.Signal // wakes the sender; holds one
+	wake   await.Signal // wakes the sender; holds one
 
 	mu    sync.Mutex
 	open  map[uint64]*batch // not yet answered, or not yet sent completely
@@ -120,7 +119,7 @@ type session struct {
 // session opens a stream for a first batch and sends batches until the stream fails,
 // stalls or is idle for long. When it returns, every batch that it took has an answer.
 func (l *lane) session(first *batch) (err error) {
-	s := &session{lane: l, window: newWindow(l.push.speedTo(l.key.peer)), wake: wait.NewSignal(), open: map[uint64]*batch{}}
+	s := &session{lane: l, window: newWindow(l.push.speedTo(l.key.peer)), wake: await.NewSignal(), open: map[uint64]*batch{}}
 	s.ctx, s.cancel = context.WithCancelCause(l.push.ctx)
 	s.cut = cutter{ctx: s.ctx, store: l.push.store, deltas: l.push.deltas, limiter: l.push.limiter, sent: &l.push.stats.sent}
 	s.dog = startWatchdog(l.push.links.To(l.key.peer), l.push.limits.stallTimeout, func() {

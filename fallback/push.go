@@ -12,9 +12,9 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/tasks"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // Reader reads one blob. Read fails instead of ending if the content is damaged. ReadAt

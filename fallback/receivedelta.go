@@ -10,12 +10,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
-	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/fallback/delta"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // wholeNeededError reports that a blob arrived as a delta or a remainder whose base is missing or
@@ -135,7 +134,7 @@ type slowReader struct {
 // keepingAlive calls keepAlive from time to time on another goroutine, until stop has returned.
 func (p *Push) keepingAlive(keepAlive func()) (stop func()) {
 	return periodic.InBackground(context.Background(), func(ctx context.Context) {
-		for wait.For(ctx, p.limits.switchTimeout/3) == nil {
+		for await.For(ctx, p.limits.switchTimeout/3) == nil {
 			keepAlive()
 		}
 	})

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // sendLimiter limits the content that a node sends to all others together. Safe for concurrent
@@ -50,7 +50,7 @@ func (p sendLimiter) wait(ctx context.Context, n int, alive func()) error {
 		if left <= 0 {
 			return nil
 		}
-		if wait.For(ctx, min(left, limiterKeepaliveInterval)) != nil {
+		if await.For(ctx, min(left, limiterKeepaliveInterval)) != nil {
 			reservation.Cancel()
 			return context.Cause(ctx)
 		}

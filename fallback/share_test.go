@@ -21,9 +21,9 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/share"
+	"github.com/gatesync/gatesync/internal/testbed/poll"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/testkit/poll"
 )
 
 // shareNet is a testNet whose nodes have a share, each through a path of its own.

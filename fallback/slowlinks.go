@@ -10,9 +10,8 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // slowLinkInterval is how often a transfer looks whether its link has turned out to be slow.
@@ -67,7 +66,7 @@ func (s *spreadCall) sendAfterEarlier(node cluster.NodeID, earlier []peerTransfe
 			return "", err
 		}
 		// The receipt of the earlier node may be enough.
-		if err := wait.For(s.ctx, slowLinkInterval); err != nil {
+		if err := await.For(s.ctx, slowLinkInterval); err != nil {
 			return "", err
 		}
 		if s.returned.Load() {

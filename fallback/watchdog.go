@@ -3,7 +3,7 @@ package fallback
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/linkstate"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // watchdog calls fire when an expected answer makes no progress. It has a timer

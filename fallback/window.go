@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 // TCP alone fills every buffer in front of a slow link, and heartbeats wait behind that or are dropped.
 // On a fast link the window triples with each round trip. Safe for concurrent use.
 type window struct {
-	opened wait.Signal
+	opened await.Signal
 	speed  *speed // of the link
 
 	mu        sync.Mutex
@@ -59,7 +59,7 @@ func (q *messageQueue) pop() countedMessage {
 	return m
 }
 
-func newWindow(link *speed) *window { return &window{opened: wait.NewSignal(), speed: link} }
+func newWindow(link *speed) *window { return &window{opened: await.NewSignal(), speed: link} }
 
 // room returns how much content the next message may have. With 0, the sender waits for opened.
 func (w *window) room() int {

@@ -3,6 +3,6 @@
 // or undo some.
 //
 // Its functions are pure. They get commits, manifests and content, and return
-// values. The daemon (node/api) uses them to find a revision by its time, and the
+// values. The daemon (internal/api) uses them to find a revision by its time, and the
 // commands use them for the rest. They may be called from any goroutine.
 package history

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/edits/deletions"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
 )
 
 // MaxRenameGap is how far apart the two halves of a rename may be committed. They can be in

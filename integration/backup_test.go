@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // A backup is taken while a node writes. restore-cluster makes a cluster of it on three

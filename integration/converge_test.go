@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // Three nodes start with empty trees. Then the whole tree of a gateway appears on one of them.

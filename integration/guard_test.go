@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // Most of a tree disappears on one node. The node holds the deletions, so that no other node

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // revised writes a file on a node and returns the revision with which all nodes have it.

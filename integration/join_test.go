@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // A fourth node joins a cluster of 20,000 files, and its tree already has other files. They

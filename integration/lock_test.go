@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/lease"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
+	"github.com/gatesync/gatesync/raftstore/lease"
 )
 
 func (n *node) lockArgs(script string, flags ...string) []string {

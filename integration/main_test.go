@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
-	"github.com/gatesync/gatesync/testkit/program"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/testbed/program"
 )
 
 // gatesync is the path of the binary under test. It is set once, by TestMain.
@@ -65,4 +65,4 @@ func poller() daemontest.Poller { return daemontest.Poller{MaxInterval: 250 * ti
 
 // sleep pauses a simulated gateway between two steps. Tests never wait for gatesync
 // with it.
-func sleep(ctx context.Context, d time.Duration) error { return wait.For(ctx, d) }
+func sleep(ctx context.Context, d time.Duration) error { return await.For(ctx, d) }

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/mounts/relocate"
+	"github.com/gatesync/gatesync/internal/trees/relocate"
 )
 
 // move runs the command, which must succeed.

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/testkit/tunnel"
+	"github.com/gatesync/gatesync/internal/testbed/tunnel"
 )
 
 // The members and observers of a site can only connect in certain ways, which are one port, an

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/output"
+	"github.com/gatesync/gatesync/internal/testbed/output"
 )
 
 // stored is how many bytes of content a node has.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
-	"github.com/gatesync/gatesync/internal/members/logformat"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // newestFormat is the newest format of the log that the program under test understands.

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	sealedfile "github.com/gatesync/gatesync/sealed"
+	sealedfile "github.com/gatesync/gatesync/internal/store/sealed"
 )
 
 // These are the directory and the address that tools/writefixture uses.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // A daemon is killed while its own gateway and the other nodes continue to write. After the

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gatesync/gatesync/testkit/treediff"
+	"github.com/gatesync/gatesync/internal/testbed/treediff"
 )
 
 // snapshot is the content of a tree as the test itself has read it. It has the kind,

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
 )
 
 // Without a .back file, a return to an earlier version is an edit on a manager. It is a refusal on a

@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/node/certificates"
+	"github.com/gatesync/gatesync/internal/members/certificates"
 )
 
 // selfSigner signs for this node with the CA that its log held at the start.

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds"
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // connectInterval is the pause between two searches for certificates in trees without hooks.
@@ -35,7 +35,7 @@ func (n *replication) connectCertificates(ctx context.Context) error {
 				n.connectTree(t.Name, main)
 			}
 		}
-		if wait.For(ctx, connectInterval) != nil {
+		if await.For(ctx, connectInterval) != nil {
 			return nil
 		}
 	}

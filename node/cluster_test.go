@@ -15,16 +15,16 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/host/platform"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/testbed/output"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
-	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/testkit/output"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // gateway is one node of a test, with its settings and its logger. While it runs, stop stops it.

@@ -7,10 +7,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gatesync/gatesync/internal/members/remote"
-	"github.com/gatesync/gatesync/internal/report/session"
+	"github.com/gatesync/gatesync/internal/api/remote"
+	"github.com/gatesync/gatesync/internal/web/page"
+	"github.com/gatesync/gatesync/internal/web/session"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/web/page"
 )
 
 // pageService gives out the credential of the status page, on the local socket.

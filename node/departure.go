@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/node/api"
-	"github.com/gatesync/gatesync/node/members"
+	"github.com/gatesync/gatesync/internal/api"
+	"github.com/gatesync/gatesync/internal/members"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )

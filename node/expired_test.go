@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
-	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/transport"
 )

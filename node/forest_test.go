@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/members/observer"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
-	"github.com/gatesync/gatesync/node/observer"
 )
 
 // sent returns how much content a node has sent to others, and how many children it feeds.

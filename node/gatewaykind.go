@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/edits/rules"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/kinds"
+	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // gatewayOf returns the kind of gateway that the cluster has recorded for a tree, or "".
@@ -34,7 +34,7 @@ func (n *storage) gatewayRecorded(tree string) bool {
 // recordGateways records the kinds of this node's gateways until ctx ends. It leaves out trees without
 // the settings of a new set-up, so that an upgrade changes no rule.
 func (n *replication) recordGateways(ctx context.Context) error {
-	changed := wait.NewSignal()
+	changed := await.NewSignal()
 	n.settings.follow(func(config.Config) { changed.Send() })
 	for {
 		pulse.Idle(ctx)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/gatesync/gatesync/web"
+	"github.com/gatesync/gatesync/internal/web"
 )
 
 // maxHTTPPorts is how many ports listenHTTP tries.

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gatesync/gatesync/web"
+	"github.com/gatesync/gatesync/internal/web"
 )
 
 // A second daemon on a machine starts although the first one has the usual HTTP port. A port that

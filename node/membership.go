@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gatesync/gatesync/node/api"
-	"github.com/gatesync/gatesync/node/certificates"
-	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/node/halt"
-	"github.com/gatesync/gatesync/node/leader"
-	"github.com/gatesync/gatesync/node/observer"
-	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/internal/api"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/members/certificates"
+	"github.com/gatesync/gatesync/internal/members/halt"
+	"github.com/gatesync/gatesync/internal/members/leader"
+	"github.com/gatesync/gatesync/internal/members/observer"
+	"github.com/gatesync/gatesync/internal/members/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

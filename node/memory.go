@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 )
 
 const (
@@ -111,9 +111,9 @@ func (k *memoryLimiter) percentFor(live uint64) int {
 }
 
 // nextCollection returns a signal that is sent after the next collection of garbage.
-func nextCollection() wait.Signal {
-	collected := wait.NewSignal()
-	runtime.AddCleanup(new(*byte), wait.Signal.Send, collected) // with a pointer, it shares its memory with nothing
+func nextCollection() await.Signal {
+	collected := await.NewSignal()
+	runtime.AddCleanup(new(*byte), await.Signal.Send, collected) // with a pointer, it shares its memory with nothing
 	return collected
 }
 

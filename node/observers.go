@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/gatesync/gatesync/node/observer"
+	"github.com/gatesync/gatesync/internal/members/observer"
 )
 
 // wireObservers makes both ends of the stream that feeds observers. Every node has both,

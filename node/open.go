@@ -9,19 +9,19 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/base/work"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/host/platform"
+	"github.com/gatesync/gatesync/internal/members/leader"
+	"github.com/gatesync/gatesync/internal/report/overview"
 	"github.com/gatesync/gatesync/internal/report/public"
-	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/node/internal/tree"
-	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/internal/trees"
+	"github.com/gatesync/gatesync/internal/trees/tree"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/wait"
-	"github.com/gatesync/gatesync/web/overview"
-	"github.com/gatesync/gatesync/work"
 )
 
 // Options are the options of Open.
@@ -78,7 +78,7 @@ type process struct {
 	loops    pulse.Board // all loops of this daemon
 	work     work.Board
 	closers  []func() error // of the open parts, in the order of their opening
-	renew    wait.Signal    // asks for new certificates
+	renew    await.Signal   // asks for new certificates
 	trees    *trees.Set     // the supervisors fill it
 	own      ownState       // nil until all groups are open
 }
@@ -96,7 +96,7 @@ type ownState interface {
 
 // Open locks a data directory and builds its node. Nothing runs before Run.
 func Open(cfg config.Config, o Options) (*Node, error) {
-	p := &process{cfg: cfg, opts: o, logger: deduplicate(public.Logger(loggerOf(o))), started: time.Now(), renew: wait.NewSignal()}
+	p := &process{cfg: cfg, opts: o, logger: deduplicate(public.Logger(loggerOf(o))), started: time.Now(), renew: await.NewSignal()}
 	n := &Node{}
 	n.replication = &replication{membership: &membership{storage: &storage{process: p, dir: datadir.Dir(cfg.DataDir)}}}
 	if err := n.open(); err != nil {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/report/browse"
+	"github.com/gatesync/gatesync/internal/report/why"
+	"github.com/gatesync/gatesync/internal/web/browse"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/testkit/leaks"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/testbed/leaks"
 )
 
 func TestMain(m *testing.M) { os.Exit(leaks.Run(m)) }

@@ -14,9 +14,9 @@ import (
 
 	"github.com/gatesync/gatesync/backup"
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/host/platform"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
-	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 )
 
 // refill waits until a new blob store has all content, and then saves its id in node.json.

@@ -14,16 +14,16 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/members/pair"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/members/peers"
 	"github.com/gatesync/gatesync/node/offline"
-	"github.com/gatesync/gatesync/node/peers"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/transport/pair"
 )
 
 const (
@@ -64,7 +64,7 @@ func (n *membership) rejoin(ctx context.Context) error {
 		barred   bool // an operator has removed this node, so only a new token can help
 	)
 	interval := rejoinInterval
-	for pulse.Idle(ctx); wait.For(ctx, periodic.UntilNext(interval)) == nil; {
+	for pulse.Idle(ctx); await.For(ctx, periodic.UntilNext(interval)) == nil; {
 		interval = rejoinInterval
 		removed, timeout := n.members.SelfRemoved() || n.peers.Disowned(), leaderlessTimeout
 		if removed {

@@ -8,12 +8,12 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/edits/rules"
-	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/node/peers"
-	"github.com/gatesync/gatesync/node/report"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/members/peers"
+	"github.com/gatesync/gatesync/internal/report"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // reload reads the settings and the certificates of an own PKI again, for SIGHUP and for `gatesync config`.

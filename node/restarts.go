@@ -3,7 +3,7 @@ package node
 import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/mounts/standby"
+	"github.com/gatesync/gatesync/internal/trees/standby"
 )
 
 func (n *replication) newRestarter() *standby.Restarter {

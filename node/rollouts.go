@@ -7,7 +7,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 
-	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/internal/members/leader"
 )
 
 func (n *replication) rollouts() *leader.RolloutControl {

@@ -7,11 +7,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/api"
 	"github.com/gatesync/gatesync/internal/base/await"
-	"github.com/gatesync/gatesync/internal/edits/rules"
-	"github.com/gatesync/gatesync/node/api"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // rulesRetryInterval is how often the rules are compared while the log is unread.

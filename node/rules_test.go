@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/edits/rules"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // setRules replaces the cluster's rules, and waits until all members follow them.

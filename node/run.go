@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/node/halt"
-	"github.com/gatesync/gatesync/node/internal/lineage"
-	"github.com/gatesync/gatesync/node/internal/tree"
-	"github.com/gatesync/gatesync/node/members"
+	"github.com/gatesync/gatesync/internal/members"
+	"github.com/gatesync/gatesync/internal/members/halt"
+	"github.com/gatesync/gatesync/internal/members/lineage"
+	"github.com/gatesync/gatesync/internal/trees/tree"
 )
 
 // Run works until ctx ends, and hands the vote of this node over if another member can take it.

@@ -11,8 +11,8 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/command/checkup"
-	"github.com/gatesync/gatesync/node/release"
-	"github.com/gatesync/gatesync/node/trees"
+	"github.com/gatesync/gatesync/internal/rollout/release"
+	"github.com/gatesync/gatesync/internal/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
 )

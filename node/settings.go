@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/setting"
-	"github.com/gatesync/gatesync/internal/edits/rules"
-	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/config/setting"
+	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // snapshot has the settings that are in force at one moment. It never changes.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/setting"
+	"github.com/gatesync/gatesync/config/setting"
 )
 
 func TestSettingsChangeWhileTheNodeRuns(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/node/report"
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/report"
 )
 
 // stages runs the parts of a node and stops them in the reverse order of their start. Each

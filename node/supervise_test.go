@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 )
 
 func TestAHungMountIsNoReasonForARestart(t *testing.T) {

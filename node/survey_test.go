@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/report/doctor"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // A survey reports whether the other members see a directory under .gatesync, how far their clocks

@@ -12,9 +12,9 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/edits/rules"
+	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // newUpkeep returns the part that pushes to the targets that the log assigns to this node.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/edits/rules"
+	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 const (

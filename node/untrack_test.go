@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/rules"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 //test:medium

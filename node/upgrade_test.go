@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/blob"
-	"github.com/gatesync/gatesync/internal/members/logformat"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 

@@ -13,18 +13,18 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/api"
+	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
-	"github.com/gatesync/gatesync/internal/members/remote"
-	"github.com/gatesync/gatesync/node/api"
-	"github.com/gatesync/gatesync/node/internal/lineage"
+	"github.com/gatesync/gatesync/internal/members"
+	"github.com/gatesync/gatesync/internal/members/lineage"
 	"github.com/gatesync/gatesync/node/local"
-	"github.com/gatesync/gatesync/node/members"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // ClusterNeed says how much a command depends on the other members.

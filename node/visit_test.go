@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 //test:medium

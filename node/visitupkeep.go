@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/state/brief"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/datadir/brief"
 )
 
 // This file has the work that a daemon does now and then, for a node that only runs commands.

@@ -11,7 +11,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -118,7 +117,7 @@ func (s *Store) transferTo(id cluster.NodeID) error {
 		if !errors.Is(err, raft.ErrEnqueueTimeout) || i == tries {
 			return err
 		}
-		if wait.For(s.life, pause) != nil {
+		if await.For(s.life, pause) != nil {
 			return ErrClosed
 		}
 	}

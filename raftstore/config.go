@@ -12,12 +12,12 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/base/remedy"
 	"github.com/gatesync/gatesync/internal/host/space"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // Config holds the settings and the dependencies of a Store.

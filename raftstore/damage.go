@@ -14,8 +14,8 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/sealed"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 )
 
 // ErrDamaged means that this node may have lost votes or entries that it has acknowledged. See

@@ -14,8 +14,8 @@ import (
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/members/lease"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/lease"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 

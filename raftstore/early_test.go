@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/testkit/poll"
+	"github.com/gatesync/gatesync/internal/testbed/poll"
 )
 
 // following returns a request with so many entries after the entry prev.

@@ -12,12 +12,12 @@ import (
 	gproto "google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/logformat"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // A parent whose whole log is in a snapshot feeds its children at once, even if nothing more is
@@ -139,7 +139,7 @@ func TestWaitingAsAFollowerEndsWithTheFeeding(t *testing.T) {
 	child := c.openFollower("f-1")
 	// This parent knows no leader, so the Store itself waits for nothing.
 	c.must(child.Take(c.ctx(), ParentState{Quorum: true}, 0, 0, nil))
-	waited, ctx := make(chan bool, 1), observedContext{c.ctx(), wait.NewSignal()}
+	waited, ctx := make(chan bool, 1), observedContext{c.ctx(), await.NewSignal()}
 	go func() {
 		fed, _ := child.fedUp(ctx)
 		waited <- fed
@@ -210,7 +210,7 @@ func TestPromise_Converge_APortionFitsASlowLink(t *testing.T) {
 // observedContext is a context that says when a goroutine begins to wait for it.
 type observedContext struct {
 	context.Context
-	begun wait.Signal
+	begun await.Signal
 }
 
 func (a observedContext) Done() <-chan struct{} {

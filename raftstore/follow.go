@@ -8,7 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 )
 
 // follow watches for changes of the leader until the store closes. It wakes the

@@ -12,7 +12,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/tasks"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // congestedInterval is the pause between heartbeats on a full link below scarceRate, in bytes a second.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/gatesync/gatesync/internal/members/linkstate"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 func TestAStandInAnswerConfirmsNoLeader(t *testing.T) {

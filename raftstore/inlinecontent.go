@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/gatesync/gatesync/internal/members/inline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/inline"
 )
 
 // contentLogs is a log that stores an entry only after the content inside it is durable in the blob

@@ -17,7 +17,7 @@ import (
 	bbolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
-	"github.com/gatesync/gatesync/sealed"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 )
 
 // The buckets of raft-boltdb's file.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/gatesync/gatesync/sealed"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 )
 
 // After any appends and deletions, the file opens with the same first and last entry. A lost tail

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/internal/base/await"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // redialInterval is how often a member is dialed whose request is kept.
@@ -22,7 +21,7 @@ type offlinePeers struct {
 	leads func(id raft.ServerID, term uint64) bool // this node still leads the member in that term
 	stop  <-chan struct{}
 
-	news     wait.Broadcast
+	news     await.Broadcast
 	released atomic.Uint64 // requests of this term are not kept
 }
 

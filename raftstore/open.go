@@ -17,14 +17,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/internal/base/tasks"
 	"github.com/gatesync/gatesync/internal/host/space"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Store is this node's part of the replicated log. Open starts it and Close stops
@@ -51,8 +51,8 @@ type Store struct {
 	damagedSnapshots []string // see DamagedSnapshots; only the start writes it
 
 	watchers watchers
-	leaders  wait.Broadcast // signalled when the leader may have changed
-	applied  wait.Broadcast // signalled when the machine has applied an entry
+	leaders  await.Broadcast // signalled when the leader may have changed
+	applied  await.Broadcast // signalled when the machine has applied an entry
 	silent   silentPeers
 	outdated chan uint32
 
@@ -247,7 +247,7 @@ func (s *Store) start() (err error) {
 	restored := kept.restoreNewest(s.fsm, s.cfg.ShortLived)
 	config.NoSnapshotRestoreOnStart = restored != nil
 
-	renew := wait.NewSignal()
+	renew := await.NewSignal()
 	kept.renew = renew.Send
 	kept.made = func(index uint64) error { return s.disk.SetUint64(snapshotKey, index) }
 	if err := s.whole(kept, restored); err != nil {

@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/raft"
 	gproto "google.golang.org/protobuf/proto"
 
-	"github.com/gatesync/gatesync/internal/members/logformat"
+	"github.com/gatesync/gatesync/internal/store/records"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/records"
 )
 
 // A log with the format of a newer version is refused and not changed, whether an entry or a

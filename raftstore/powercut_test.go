@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/internal/testbed/powercut"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/testkit/powercut"
 )
 
 // powerCutter records what a power cut leaves before the nth disk operation of a log, and what was

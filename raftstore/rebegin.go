@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // Rebegin writes a new log in dir, which must not exist. The log begins with a

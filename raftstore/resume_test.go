@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/gatesync/gatesync/testkit/output"
+	"github.com/gatesync/gatesync/internal/testbed/output"
 )
 
 // A node that is restarted alone has no quorum. It still knows everything that

@@ -8,7 +8,6 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -31,7 +30,7 @@ type sequence struct {
 	next     uint64
 	reserved uint64              // the first sequence that is not reserved on disk
 	open     map[uint64]struct{} // sequences of proposals without an answer
-	freed    wait.Broadcast
+	freed    await.Broadcast
 }
 
 // newSequence continues after the last sequence that an earlier run may have

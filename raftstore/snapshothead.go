@@ -14,8 +14,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // This file lets a start read its snapshot only once, because a node that runs from cron starts all the time.

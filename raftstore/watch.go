@@ -3,14 +3,14 @@ package raftstore
 import (
 	"sync"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // watchers wakes all goroutines that wait for changes. Each has a channel with
 // one slot, so that several changes may wake it once.
 type watchers struct {
 	mu  sync.Mutex
-	all map[wait.Signal]bool // true: also for changes of files
+	all map[await.Signal]bool // true: also for changes of files
 }
 
 // Watch returns a channel that becomes readable after each applied entry,
@@ -25,11 +25,11 @@ type WithoutFiles struct{ *Store }
 func (s WithoutFiles) Watch() (ch <-chan struct{}, stop func()) { return s.watchers.add(false) }
 
 func (w *watchers) add(files bool) (<-chan struct{}, func()) {
-	ch := wait.NewSignal()
+	ch := await.NewSignal()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.all == nil {
-		w.all = make(map[wait.Signal]bool)
+		w.all = make(map[await.Signal]bool)
 	}
 	w.all[ch] = files
 	return ch, func() {

@@ -9,10 +9,10 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/host/space"
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // logs is the log store that the watchdog wraps.
@@ -66,7 +66,7 @@ func (s *Store) watchdog(ctx context.Context) {
 func (s *Store) pause(ctx context.Context, interval time.Duration) bool {
 	pulse.Idle(ctx)
 	defer pulse.Busy(ctx, pulse.Short)
-	return wait.For(ctx, periodic.UntilNext(interval)) == nil
+	return await.For(ctx, periodic.UntilNext(interval)) == nil
 }
 
 // yieldInterval bounds how often leadership moves if no disk has room.

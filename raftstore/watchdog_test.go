@@ -12,8 +12,8 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/host/space"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/sealed"
 )
 
 func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // accessInterval is how soon a new account or a new rule `access` takes effect on files that do not change.
@@ -15,7 +15,7 @@ const accessInterval = 10 * time.Second
 // followAccess applies new accounts of this machine, a changed rule `access` and changed connections between trees until ctx ends.
 func (s *Syncer) followAccess(ctx context.Context) {
 	connected := s.cfg.Connected()
-	for was := s.tree.AccessPolicy(); s.cfg.Access != nil && wait.For(ctx, periodic.UntilNext(accessInterval)) == nil; {
+	for was := s.tree.AccessPolicy(); s.cfg.Access != nil && await.For(ctx, periodic.UntilNext(accessInterval)) == nil; {
 		if err := s.tree.RepairAccess(); err != nil {
 			s.cfg.Logger.Debug("cannot give files to their accounts", "tree", s.cfg.Tree, "err", err)
 		}

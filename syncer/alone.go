@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // strandedInterval is how often a running proposal asks whether it is worth waiting for.
@@ -27,7 +27,7 @@ func (s *Syncer) untilStranded(ctx context.Context) (attempt context.Context, st
 		return attempt, cancel
 	}
 	stopWatching := periodic.InBackground(attempt, func(ctx context.Context) {
-		for wait.For(ctx, strandedInterval) == nil {
+		for await.For(ctx, strandedInterval) == nil {
 			if s.stranded() {
 				cancel()
 			}

@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/internal/edits/openfile"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/openfile"
 )
 
 // busyLooks is how many looks in a row must find a file busy before its closing is

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -26,7 +26,7 @@ type commitThrottle struct {
 
 	mu     sync.Mutex
 	own    manifest.Revision // shows the result of the newest proposal
-	newOwn wait.Broadcast
+	newOwn await.Broadcast
 }
 
 // answered notes the revision that shows the result of a proposal.

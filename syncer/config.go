@@ -7,10 +7,10 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/linkstate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // Carrier moves content between the blob stores of the nodes.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/vfs/errorfs"
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 )
 
 // An operation fails right after the swap that ends a conflict. Whatever is

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs/errorfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // collide makes a conflict between an edit that could not be proposed and one
@@ -152,7 +152,7 @@ func TestBigFileDelaysNobodyAndStopsAtOnce(t *testing.T) {
 		first := <-slow
 		slow <- first
 		if name == first {
-			wait.Signal(entered).Send()
+			await.Signal(entered).Send()
 			<-hold
 			late.Add(1)
 		}

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/edits/deploy"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deploy"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/repair"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 

@@ -12,11 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Difference is one path on which disk and log differ, and what would resolve
@@ -266,7 +266,7 @@ func (s *Syncer) surveyIn(
 		}
 	}
 	for _, v := range resting {
-		if err := wait.For(ctx, time.Until(v.rested)); err != nil {
+		if err := await.For(ctx, time.Until(v.rested)); err != nil {
 			return err
 		}
 		look(&v)

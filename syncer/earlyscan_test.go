@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs/errorfs"
 )
 
 // onMessage is a log handler that calls a function in the goroutine that logs one message.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/gatesync/gatesync/internal/members/obsolete"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/obsolete"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 

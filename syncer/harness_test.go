@@ -17,12 +17,12 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/vfs/errorfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // hub is a log inside this process. It orders the proposals of a test's nodes by
@@ -88,7 +88,7 @@ func (h *hub) commit(c manifest.Changeset) manifest.Result {
 	}
 	res.AsOf = h.revision()
 	for _, ch := range h.watch {
-		wait.Signal(ch).Send()
+		await.Signal(ch).Send()
 	}
 	return res
 }
@@ -129,7 +129,7 @@ func (h *hub) replayed(commits int) {
 	defer h.mu.Unlock()
 	h.replay, h.views = commits, 0
 	for _, ch := range h.watch {
-		wait.Signal(ch).Send()
+		await.Signal(ch).Send()
 	}
 }
 

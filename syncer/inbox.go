@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // hintChunk is the largest number of hints in one Handle call. It keeps the scan
@@ -30,11 +30,11 @@ type inbox struct {
 	location loop.LocationChanged
 	events   []loop.Event
 	calls    []func(*loop.Loop)
-	ready    wait.Signal // has a token while the inbox is not empty
+	ready    await.Signal // has a token while the inbox is not empty
 }
 
 func newInbox() *inbox {
-	return &inbox{hints: map[manifest.Path]bool{}, newDirs: map[manifest.Path]time.Time{}, location: loop.LocationChanged{Unknown: true}, ready: wait.NewSignal()}
+	return &inbox{hints: map[manifest.Path]bool{}, newDirs: map[manifest.Path]time.Time{}, location: loop.LocationChanged{Unknown: true}, ready: await.NewSignal()}
 }
 
 // hint posts Hinted, merged with the waiting hints.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatesync/gatesync/vfs/errorfs"
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 )
 
 // left reports whether a node has left anything beside the shared tree.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/gatesync/gatesync/internal/edits/oldfiles"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/syncer/oldfiles"
 )
 
 // checkKeptFolders returns oldfiles.ErrDoubtfulDirectory if some old files are in a folder that a user has kept and moved back.

@@ -3,9 +3,9 @@ package syncer
 import (
 	"context"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // lanes are two queues of steps: one for quick steps and one for large files.
@@ -20,10 +20,10 @@ type markedApply struct {
 
 type lane struct {
 	queue workQueue[markedApply]
-	ready wait.Signal
+	ready await.Signal
 }
 
-func newLane() *lane { return &lane{ready: wait.NewSignal()} }
+func newLane() *lane { return &lane{ready: await.NewSignal()} }
 
 func (l lanes) add(a markedApply) {
 	to := l.small

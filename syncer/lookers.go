@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync"
 
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -25,8 +25,8 @@ type lookers struct {
 	few   workQueue[loop.LookAt]
 	many  workQueue[loop.LookAt]
 	big   workQueue[loop.LookAt]
-	small wait.Signal // tokens: few or many is not empty
-	large wait.Signal
+	small await.Signal // tokens: few or many is not empty
+	large await.Signal
 	pace  readPacer
 }
 
@@ -63,7 +63,7 @@ func (l *lookers) run(ctx context.Context) {
 }
 
 // part runs one looker as a loop of its own.
-func (l *lookers) part(ctx context.Context, tokens wait.Signal, big bool) {
+func (l *lookers) part(ctx context.Context, tokens await.Signal, big bool) {
 	ctx, ended := pulse.Part(ctx, "one of several")
 	defer ended()
 	serve(ctx, tokens, func() bool {

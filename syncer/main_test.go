@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/gatesync/gatesync/testkit/leaks"
+	"github.com/gatesync/gatesync/internal/testbed/leaks"
 )
 
 func TestMain(m *testing.M) { os.Exit(leaks.Run(m)) }

@@ -6,8 +6,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs/errorfs"
 )
 
 // Another node's file may have a mode that does not let this daemon read it,

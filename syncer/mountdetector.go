@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Mounts gives the syncer the replicated state of the directories of one tree.
@@ -69,7 +69,7 @@ type missCounter struct {
 // goroutine of Run.
 type mountDetector struct {
 	s    *Syncer
-	wake wait.Signal
+	wake await.Signal
 
 	leaving sync.Mutex // held while a nonce is written; locked before mu
 
@@ -89,7 +89,7 @@ type mountDetector struct {
 }
 
 func newMountDetector(s *Syncer) *mountDetector {
-	p := &mountDetector{s: s, wake: wait.NewSignal(), misses: map[cluster.NodeID]missCounter{}}
+	p := &mountDetector{s: s, wake: await.NewSignal(), misses: map[cluster.NodeID]missCounter{}}
 	if s.cfg.Mounts == nil {
 		return p
 	}

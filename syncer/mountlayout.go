@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // layoutMark precedes the checksum of a root's submounts in its nonce. A tree has one steward for all of

@@ -3,8 +3,8 @@ package syncer
 import (
 	"maps"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // alone reports whether no other node uses the root. It reads the nonces again, because a node that

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Notice looks at the tree, and waits until the loop has judged what is on the disk
@@ -38,7 +38,7 @@ func (s *Syncer) checkRoot(ctx context.Context) error {
 // The zero value is ready for use. Safe for concurrent use.
 type rootLooks struct {
 	begun, ended atomic.Uint64
-	done         wait.Broadcast
+	done         await.Broadcast
 }
 
 func (r *rootLooks) begin() { r.begun.Add(1) }

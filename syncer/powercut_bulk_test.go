@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
+	"github.com/gatesync/gatesync/internal/testbed/powercut"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/testkit/powercut"
-	"github.com/gatesync/gatesync/vfs/errorfs"
 )
 
 // manyFiles are more than two groups, so that one is placed while the next is staged.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/gatesync/gatesync/testkit/powercut"
+	"github.com/gatesync/gatesync/internal/testbed/powercut"
 )
 
 // The files of a release are too many to be flushed one by one on ext4. The records lie on another disk, so that

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/testbed/powercut"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/testkit/powercut"
 )
 
 // A file that must not spread is removed, and nobody flushes that. The records lie on another

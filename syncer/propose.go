@@ -12,12 +12,11 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/edits/product"
-	"github.com/gatesync/gatesync/internal/members/obsolete"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/obsolete"
+	"github.com/gatesync/gatesync/syncer/product"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // proposeTimeout is how long a proposal may make no progress. After that the loop tries again.
@@ -146,7 +145,7 @@ func (s *Syncer) whileOnDisk(ctx context.Context, changes []manifest.Change) (_ 
 	ctx, cancel := context.WithCancelCause(ctx)
 	return ctx, periodic.InBackground(ctx, func(ctx context.Context) {
 		defer cancel(nil)
-		for wait.For(ctx, obsolete.Interval) == nil {
+		for await.For(ctx, obsolete.Interval) == nil {
 			if gone, found := lists.Find(large, s.hasLeftDisk); found {
 				cancel(&obsolete.Error{Digests: []manifest.Digest{gone.New.Digest}})
 			}

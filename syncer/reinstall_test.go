@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
+	"github.com/gatesync/gatesync/syncer/repair"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 

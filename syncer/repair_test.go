@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 func TestRestoreCausesNoCommit(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/repair"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 

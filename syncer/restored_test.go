@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/vfs/errorfs"
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 )
 
 // A file server comes back with a backup in the same directory, so the marker is still valid.

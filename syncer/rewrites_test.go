@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs/errorfs"
 )
 
 // dropSince commits the removal of a file that another node has found missing at some time.

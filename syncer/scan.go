@@ -8,12 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -34,7 +34,7 @@ const (
 // scan.
 type scanner struct {
 	s    *Syncer
-	wake wait.Signal
+	wake await.Signal
 
 	mu     sync.Mutex
 	whole  bool
@@ -43,7 +43,7 @@ type scanner struct {
 	ended  uint64 // … and number of the last one that has ended
 	failed error  // error of the last complete scan
 	last   ScanStatus
-	done   wait.Broadcast
+	done   await.Broadcast
 
 	// Owned by run:
 	unread    []loop.Trouble // directories that could not be listed

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs/errorfs"
 )
 
 // Directories are made and moved all the time. A complete scan must still come

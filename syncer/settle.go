@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Rescan scans the whole tree and waits for the end of the scan. The loop then
@@ -118,7 +118,7 @@ func (s *Syncer) until(ctx context.Context, ok func(*loop.Loop) bool) error {
 		}
 		// With work on many paths the question itself takes the loop's time. The
 		// pause limits it to a fifth of that time.
-		if err := wait.For(ctx, 4*time.Since(start)); err != nil {
+		if err := await.For(ctx, 4*time.Since(start)); err != nil {
 			return err
 		}
 		if _, err := receive(ctx, s.closed, next); err != nil {

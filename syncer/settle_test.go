@@ -4,10 +4,10 @@ import (
 	"context"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/vfs/errorfs"
 )
 
 // heldCarrier spreads content only when the test allows it.

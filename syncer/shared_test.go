@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/vfs/errorfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // mountLog is the log's part of mounts for boxes that share a root.
@@ -51,7 +51,7 @@ func (b *mountLog) change(fn func(*detectors)) {
 	b.hub.mu.Lock()
 	defer b.hub.mu.Unlock()
 	for _, ch := range b.hub.watch {
-		wait.Signal(ch).Send()
+		await.Signal(ch).Send()
 	}
 }
 

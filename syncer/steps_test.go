@@ -6,10 +6,10 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // steps counts everything that a node asks of its disk, blob store, record file,

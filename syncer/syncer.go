@@ -11,12 +11,11 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/members/obsolete"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/obsolete"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Syncer is the executor of one tree's Loop.
@@ -61,12 +60,12 @@ type Syncer struct {
 	closing          sync.Once
 	starting         atomic.Bool                  // loop.Status.Starting
 	importing        atomic.Bool                  // loop.Loop.Importing
-	started          wait.Signal                  // sent when that ends
+	started          await.Signal                 // sent when that ends
 	lastStatus       atomic.Pointer[cachedStatus] // nil before the first call of Status
 	firstRoot        *worktree.Found              // the root that Open found; nil: none
 
 	background    sync.WaitGroup    // goroutines that effects have started
-	rounds        wait.Broadcast    // sent after each round of the loop
+	rounds        await.Broadcast   // sent after each round of the loop
 	readUpTo      manifest.Revision // revision of the last Committed; owned by watchLog
 	agreedFloor   atomic.Uint64     // newest revision that any path had agreed on when this run began
 	logRead       bool
@@ -86,7 +85,7 @@ func Open(cfg Config) (*Syncer, error) {
 	cfg.setDefaults()
 	s := &Syncer{
 		cfg: cfg, logger: cfg.Logger.With("tree", cfg.Tree), inbox: newInbox(), openedAt: time.Now(), loggedEdits: map[manifest.Path]bool{},
-		proposals: make(chan struct{}, 8), bigProposals: make(chan struct{}, 2), started: wait.NewSignal(),
+		proposals: make(chan struct{}, 8), bigProposals: make(chan struct{}, 2), started: await.NewSignal(),
 		closed: make(chan struct{}), lanes: lanes{small: newLane(), big: newLane()},
 	}
 	s.mounts, cfg.Superseded = newMountDetector(s), s.superseded
@@ -100,11 +99,11 @@ func Open(cfg Config) (*Syncer, error) {
 	}
 	s.tree, s.firstRoot = tree, opened.Found
 	s.cfg.Ignore = tree.Ignore()
-	s.lookers = &lookers{s: s, small: make(chan struct{}, smallLookers), large: wait.NewSignal()}
-	s.scanner = &scanner{s: s, wake: wait.NewSignal(), dirs: map[manifest.Path]bool{}}
-	s.watcher = &watcher{s: s, changed: wait.NewSignal()}
+	s.lookers = &lookers{s: s, small: make(chan struct{}, smallLookers), large: await.NewSignal()}
+	s.scanner = &scanner{s: s, wake: await.NewSignal(), dirs: map[manifest.Path]bool{}}
+	s.watcher = &watcher{s: s, changed: await.NewSignal()}
 	s.closes = &closeWatch{s: s, busy: map[manifest.Path]int{}, watched: map[manifest.Path]struct{}{}, watches: map[uint32]manifest.Path{}}
-	s.waiting = &waitingRecorder{s: s, wake: wait.NewSignal()}
+	s.waiting = &waitingRecorder{s: s, wake: await.NewSignal()}
 	s.begin(opened.State)
 	return s, nil
 }

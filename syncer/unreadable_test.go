@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatesync/gatesync/vfs/errorfs"
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
 )
 
 func TestAnUnreadableFileIsCountedUntilItTravels(t *testing.T) {

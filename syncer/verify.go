@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gatesync/gatesync/internal/base/work"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/work"
 )
 
 // Drift is one path on which the disk differs from the committed entry.

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // waitingInterval is how long edits may wait before they are recorded.
@@ -19,8 +19,8 @@ type edits = map[manifest.Path]manifest.Entry
 // Safe for concurrent use.
 type waitingRecorder struct {
 	s    *Syncer
-	wake wait.Signal // sent when the loop has handled events
-	mu   sync.Mutex  // held from a question to the loop until its answer is recorded
+	wake await.Signal // sent when the loop has handled events
+	mu   sync.Mutex   // held from a question to the loop until its answer is recorded
 }
 
 // run records the edits until ctx ends. It adds none while edits are being committed, because a large
@@ -36,7 +36,7 @@ func (r *waitingRecorder) run(ctx context.Context) {
 		return l.Waiting(before)
 	}
 	for woken(ctx, r.wake) {
-		if wait.For(ctx, waitingInterval) == nil {
+		if await.For(ctx, waitingInterval) == nil {
 			r.ask(ctx, unlessMoving)
 		}
 	}

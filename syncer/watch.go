@@ -10,12 +10,12 @@ import (
 	"github.com/fsnotify/fsnotify"
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // watcher turns the kernel's events into hints. It may miss events: after an
@@ -27,7 +27,7 @@ type watcher struct {
 	mu            sync.Mutex
 	notifier      *notifier // nil: there is no inotify instance
 	ended         bool      // closed for good: no further root is watched
-	changed       wait.Signal
+	changed       await.Signal
 	incomplete    string // why some directories are not watched, "" if all are
 	incompleteNow string // the same, as far as the running scan has found out
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 )
 
 // workQueue has work that goroutines take in order. The zero value is empty. Safe for concurrent use.
@@ -32,7 +32,7 @@ func (q *workQueue[T]) take(n int) []T {
 }
 
 // serve runs until ctx ends. After each signal, it calls work until that reports that nothing is left.
-func serve(ctx context.Context, ready wait.Signal, work func() (more bool)) {
+func serve(ctx context.Context, ready await.Signal, work func() (more bool)) {
 	for pulse.Idle(ctx); woken(ctx, ready); pulse.Idle(ctx) {
 		for more := true; more && ctx.Err() == nil; {
 			more = work()
@@ -41,7 +41,7 @@ func serve(ctx context.Context, ready wait.Signal, work func() (more bool)) {
 }
 
 // woken waits for a signal. It returns false when ctx ends.
-func woken(ctx context.Context, signal wait.Signal) bool {
+func woken(ctx context.Context, signal await.Signal) bool {
 	_, err := receive(ctx, nil, signal)
 	return err == nil
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/connset"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
+	"github.com/gatesync/gatesync/transport/connset"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // incomingConn is a connection after its handshake, with the protocol and the instance that the caller

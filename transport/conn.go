@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/connset"
+	"github.com/gatesync/gatesync/transport/connset"
 )
 
 // peerConn is a connection with an identified peer.

@@ -16,9 +16,9 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
-	"github.com/gatesync/gatesync/internal/members/pair"
-	"github.com/gatesync/gatesync/internal/members/stall"
+	"github.com/gatesync/gatesync/transport/linkstate"
+	"github.com/gatesync/gatesync/transport/pair"
+	"github.com/gatesync/gatesync/transport/stall"
 )
 
 // The protocols of the port, as ALPN names them.

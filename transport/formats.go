@@ -3,7 +3,7 @@ package transport
 import (
 	"fmt"
 
-	"github.com/gatesync/gatesync/internal/members/minversion"
+	"github.com/gatesync/gatesync/transport/minversion"
 )
 
 // Formats has the formats of the log that this node understands. Package

@@ -16,8 +16,8 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/internal/members/connset"
-	"github.com/gatesync/gatesync/internal/members/stall"
+	"github.com/gatesync/gatesync/transport/connset"
+	"github.com/gatesync/gatesync/transport/stall"
 )
 
 // protoFounding is the protocol between nodes that belong to no cluster yet: one question and one answer.

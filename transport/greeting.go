@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/minversion"
+	"github.com/gatesync/gatesync/transport/minversion"
 )
 
 // verdict is a server's decision about a caller.

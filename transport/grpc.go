@@ -20,8 +20,8 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/internal/members/connset"
-	"github.com/gatesync/gatesync/internal/members/stall"
+	"github.com/gatesync/gatesync/transport/connset"
+	"github.com/gatesync/gatesync/transport/stall"
 )
 
 const (

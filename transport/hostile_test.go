@@ -22,10 +22,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/gatesync/gatesync/internal/members/connset"
+	"github.com/gatesync/gatesync/internal/testbed/output"
+	"github.com/gatesync/gatesync/internal/testbed/poll"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/testkit/output"
-	"github.com/gatesync/gatesync/testkit/poll"
+	"github.com/gatesync/gatesync/transport/connset"
 )
 
 // logbook keeps what a server logs.

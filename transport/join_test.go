@@ -17,8 +17,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/connset"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport/connset"
 )
 
 func newTestToken(t *testing.T, ca testCA) Token {

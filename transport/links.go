@@ -1,6 +1,6 @@
 package transport
 
-import "github.com/gatesync/gatesync/internal/members/linkstate"
+import "github.com/gatesync/gatesync/transport/linkstate"
 
 // Links returns the measurements of the links to the members.
 func (s *Server) Links() *linkstate.Links { return &s.links }

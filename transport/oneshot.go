@@ -12,7 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/minversion"
+	"github.com/gatesync/gatesync/transport/minversion"
 )
 
 // DialAs connects to an address as a member, for commands that run once. Any

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/tunnel"
+	"github.com/gatesync/gatesync/internal/testbed/tunnel"
 )
 
 // testProxy is a proxy for one test. Only it knows the hosts.

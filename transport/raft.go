@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/connset"
-	"github.com/gatesync/gatesync/internal/members/stall"
+	"github.com/gatesync/gatesync/transport/connset"
+	"github.com/gatesync/gatesync/transport/stall"
 )
 
 // streamLayer is Raft's network on the port of this node. Its addresses are node

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/testbed/poll"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/testkit/poll"
 )
 
 // successor makes the CA that replaces the old one, which has cross-signed it.

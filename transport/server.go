@@ -15,11 +15,11 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/base/tasks"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/internal/members/connset"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/transport/connset"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // Config holds the settings and the dependencies of a Server.

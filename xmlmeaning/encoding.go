@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 )
 
 var errInexact = errors.New("its encoding or its version of XML cannot be read exactly")

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/fallback/delta"
 )
 
 func noise(seed uint64, n int) []byte {

@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/fallback/delta"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // removeUnused removes this node's parcels that no transfer needs any more.

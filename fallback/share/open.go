@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // A share holds the marker and a directory for each cluster. In that are a directory

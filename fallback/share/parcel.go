@@ -15,8 +15,8 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // A parcel is one file with all blobs of a batch, one after another. A file for each of

@@ -19,11 +19,11 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/host/space"
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // Share is a directory on a mount that several nodes see. One node writes parcels
@@ -45,7 +45,7 @@ type Share struct {
 	checkApart   func(real string) error // see Config
 
 	written, read movedCounter
-	wake          wait.Signal // wakes Run; holds one
+	wake          await.Signal // wakes Run; holds one
 
 	mu           sync.Mutex
 	top          *os.Root // the directory of the share; nil while it cannot be used
@@ -120,7 +120,7 @@ type Config struct {
 func New(c Config) *Share {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	s := &Share{
-		path: c.Path, cluster: c.Cluster, self: c.Self, memberNonces: c.MemberNonces, checkApart: c.CheckApart, logger: c.Logger, wake: wait.NewSignal(),
+		path: c.Path, cluster: c.Cluster, self: c.Self, memberNonces: c.MemberNonces, checkApart: c.CheckApart, logger: c.Logger, wake: await.NewSignal(),
 		unusable: "not checked yet", since: time.Now(), seenNonces: map[cluster.NodeID]string{}, readFailures: map[cluster.NodeID]readFailure{},
 		parcels: map[string]*parcel{}, loggedWrong: map[string]bool{},
 	}

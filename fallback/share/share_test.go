@@ -19,9 +19,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/testbed/output"
+	"github.com/gatesync/gatesync/internal/testbed/poll"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/testkit/output"
-	"github.com/gatesync/gatesync/testkit/poll"
 )
 
 // How nodes use a share together is tested in package fallback.

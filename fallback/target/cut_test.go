@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/fallback/target"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // cutter ends a stream after a number of bytes in one direction.

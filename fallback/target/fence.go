@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -157,7 +157,7 @@ func retryFor(ctx context.Context, timeout time.Duration, try func() error, temp
 		if err == nil || !temporary(err) || time.Since(start) >= timeout {
 			return err
 		}
-		if wait.For(ctx, retryInterval) != nil {
+		if await.For(ctx, retryInterval) != nil {
 			return context.Cause(ctx)
 		}
 	}

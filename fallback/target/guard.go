@@ -9,10 +9,10 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/edits/deletions"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/deletions"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )

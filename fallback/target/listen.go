@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/connset"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/transport/connset"
 )
 
 const (

@@ -3,8 +3,8 @@ package target
 import (
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // maskRecorder is an empty root that notes the last ACL mask that it was given.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // numbered returns n files with different contents. pattern has a verb for the number.

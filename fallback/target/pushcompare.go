@@ -6,7 +6,7 @@ import (
 
 	protobuf "google.golang.org/protobuf/proto"
 
-	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/fallback/delta"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"

@@ -7,8 +7,8 @@ import (
 	"io"
 	"sync/atomic"
 
-	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/fallback/blocks"
+	"github.com/gatesync/gatesync/fallback/delta"
 	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"

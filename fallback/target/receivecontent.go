@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/blob"
-	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/fallback/delta"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"

@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/blob"
-	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/fallback/delta"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // spool returns the file into which large content arrives. Each tree has its own, because their

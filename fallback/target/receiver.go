@@ -19,11 +19,11 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/fallback/delta"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 

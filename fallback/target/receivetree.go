@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/remedy"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -307,7 +307,7 @@ func (x *treeReceiver) apply(ctx context.Context, p plan) (deleted int, err erro
 		}
 		steps = x.lookAgain(ctx, again)
 		if len(again) > 0 {
-			if err := wait.For(ctx, time.Duration(try+1)*100*time.Millisecond); err != nil {
+			if err := await.For(ctx, time.Duration(try+1)*100*time.Millisecond); err != nil {
 				return deleted, err
 			}
 		}

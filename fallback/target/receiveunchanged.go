@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 
 	"github.com/gatesync/gatesync/internal/host/platform"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // Most pushes change nothing. So a push that leaves the tree as it is in the source notes its

@@ -16,9 +16,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/fallback/homemark"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/host/timerslack"
-	"github.com/gatesync/gatesync/internal/members/homemark"
 )
 
 // SSH is a target that is reached by ssh: ssh://[user@]host[:port]/path.

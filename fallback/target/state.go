@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // treeState holds the last push and the recent deletions of a tree. A target saves it beside the

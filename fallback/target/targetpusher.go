@@ -13,16 +13,15 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/fallback/homemark"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/homemark"
-	"github.com/gatesync/gatesync/internal/members/logformat"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // targetPusher pushes to one target, with one epoch and one set of settings. run is its
@@ -32,7 +31,7 @@ type targetPusher struct {
 	target cluster.Target
 	ctx    context.Context // of run
 	cancel context.CancelFunc
-	wake   wait.Signal
+	wake   await.Signal
 	ended  atomic.Bool // run has returned
 
 	pushedRevision manifest.Revision // the target certainly has this revision
@@ -47,7 +46,7 @@ type targetPusher struct {
 }
 
 func newTargetPusher(ctx context.Context, u *Upkeep, t cluster.Target) *targetPusher {
-	k := &targetPusher{u: u, target: t, wake: wait.NewSignal()}
+	k := &targetPusher{u: u, target: t, wake: await.NewSignal()}
 	k.ctx, k.cancel = context.WithCancel(ctx)
 	k.current = UpkeepState{Name: t.Name, Epoch: t.Epoch, State: StateWaiting, Since: time.Now()}
 	return k

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
-	"github.com/gatesync/gatesync/testkit/poll"
+	"github.com/gatesync/gatesync/internal/testbed/poll"
 )
 
 // newCachingFixture returns a fixture whose pushes remember the folder.

@@ -15,13 +15,13 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -184,7 +184,7 @@ func (u *Upkeep) Compare(ctx context.Context, name string) error {
 	if k != nil {
 		request := k.requested.Add(1)
 		for k.wake.Send(); !k.ended.Load(); {
-			if err := wait.For(ctx, compareInterval); err != nil || k.answered.Load() >= request {
+			if err := await.For(ctx, compareInterval); err != nil || k.answered.Load() >= request {
 				return err
 			}
 		}

@@ -1,6 +1,6 @@
 package target
 
-import "github.com/gatesync/gatesync/internal/members/minversion"
+import "github.com/gatesync/gatesync/transport/minversion"
 
 // checkVersion refuses the other end of a push if its program is too old.
 func checkVersion(who, version string, format uint32) error {

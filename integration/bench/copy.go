@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 const (
@@ -33,7 +33,7 @@ func copier(name string, command ...string) program {
 		c, err := b.newCopies(count)
 		c.command = command
 		// sshd counts the processor time of a session only when that has ended.
-		c.settle = func() error { return wait.For(b.ctx, 300*time.Millisecond) }
+		c.settle = func() error { return await.For(b.ctx, 300*time.Millisecond) }
 		return c, err
 	}}
 }

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // corpora creates the trees that the programs copy, each when it is first needed. The scale

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // These programs reach the copy through a real sshd.

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // farScenarios returns the scenarios between data centres.
@@ -119,7 +119,7 @@ func (l *trial) smallEdits(author, count int, confirm func() error) (all []editT
 			return nil, err
 		}
 		all = append(all, editTimes{arrived, time.Since(begun)})
-		if err := wait.For(l.ctx, l.span(500*time.Millisecond)); err != nil {
+		if err := await.For(l.ctx, l.span(500*time.Millisecond)); err != nil {
 			return nil, err
 		}
 	}
@@ -134,5 +134,5 @@ func (l *trial) awaitReady() error {
 	if err := l.settle(); err != nil {
 		return err
 	}
-	return wait.For(l.ctx, l.span(3*time.Second))
+	return await.For(l.ctx, l.span(3*time.Second))
 }

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 const (
@@ -181,7 +181,7 @@ func (g standIn) start() error {
 
 // poll deploys the new files until ctx ends.
 func (g standIn) poll(ctx context.Context, pause time.Duration) error {
-	for wait.For(ctx, pause) == nil {
+	for await.For(ctx, pause) == nil {
 		err := g.load(func(kind, name, path string) error {
 			time.Sleep(deployTime)
 			return g.say(kind+"Deployer", fmt.Sprintf("%s named '%s' has been deployed from file : %s", kind, name, path))

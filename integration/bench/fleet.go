@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // defaultFleet is how many nodes the scenario fleet has without -nodes.
@@ -53,7 +53,7 @@ func editsInFleet(l *trial) error {
 // atRest measures what a node uses in a second without changes. 10 ms of processor time are 1 % of a
 // core. The bytes are the mean of all nodes.
 func atRest(l *trial) error {
-	if err := wait.For(l.ctx, l.span(15*time.Second)); err != nil {
+	if err := await.For(l.ctx, l.span(15*time.Second)); err != nil {
 		return err
 	}
 
@@ -62,7 +62,7 @@ func atRest(l *trial) error {
 	if err != nil {
 		return err
 	}
-	if err := wait.For(l.ctx, l.span(restTime)); err != nil {
+	if err := await.For(l.ctx, l.span(restTime)); err != nil {
 		return err
 	}
 	after, err := l.usage()

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/gatesync/gatesync/testkit/gen"
+import "github.com/gatesync/gatesync/internal/testbed/gen"
 
 // withImport is a cluster that is founded when the copy is asked for.
 const withImport = "gatesync, with the import"

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // sandbox holds the directory and the processes of one trial.
@@ -180,7 +180,7 @@ func (b *sandbox) until(what string, ask func() error) error {
 		if time.Now().After(end) || b.ctx.Err() != nil {
 			return errors.Join(fmt.Errorf("%s: %w", what, err), b.ctx.Err())
 		}
-		_ = wait.For(b.ctx, 20*time.Millisecond)
+		_ = await.For(b.ctx, 20*time.Millisecond)
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/gen"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // scenario is a workload that each of its programs runs. The others are compared with the first
@@ -96,7 +96,7 @@ func whole(name string, p gen.Params) func(l *trial) error {
 			return l.equal()
 		}
 		// Programs read files again that have changed a moment ago, and a person comes later.
-		if err := wait.For(l.ctx, 3*time.Second); err != nil {
+		if err := await.For(l.ctx, 3*time.Second); err != nil {
 			return err
 		}
 		for _, step := range []struct {
@@ -122,7 +122,7 @@ func whole(name string, p gen.Params) func(l *trial) error {
 			l.note("kept beside the tree, "+name, s)
 		}
 		if l.status != nil && len(l.roots) == 1 && p.Archives == 0 {
-			if err := l.time("ten idle seconds, "+name, func() error { return wait.For(l.ctx, 10*time.Second) }); err != nil {
+			if err := l.time("ten idle seconds, "+name, func() error { return await.For(l.ctx, 10*time.Second) }); err != nil {
 				return err
 			}
 		}
@@ -202,7 +202,7 @@ func outage(l *trial, row string, p gen.Params) error {
 			return err
 		}
 		// Programs try less often to reach a node that has been away for a while.
-		if err := wait.For(l.ctx, l.span(20*time.Second)); err != nil {
+		if err := await.For(l.ctx, l.span(20*time.Second)); err != nil {
 			return err
 		}
 		back = l.back

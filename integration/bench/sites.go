@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 const (
@@ -57,7 +57,7 @@ func editOneSite(count int) func(*trial) error {
 			return err
 		}
 
-		rest := func() error { return wait.For(l.ctx, restTime) }
+		rest := func() error { return await.For(l.ctx, restTime) }
 		if w.node != nil {
 			if err := w.countRequests(fmt.Sprintf("at rest with %d sites", count), rest); err != nil {
 				return err

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // clientGap is the pause between two requests of the client that meets a wrong port.
@@ -100,7 +100,7 @@ func (w *webServer) loseWrongPort(byHand bool) error {
 
 // failuresUntil is a client of site 1. It returns the times of its failed requests.
 func (w *webServer) failuresUntil(ctx context.Context) (times []time.Time) {
-	for wait.For(ctx, clientGap) == nil {
+	for await.For(ctx, clientGap) == nil {
 		if w.serves(1, "app") != nil {
 			times = append(times, time.Now())
 		}

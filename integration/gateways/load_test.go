@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // pace is the time between two requests of one client.
@@ -52,7 +52,7 @@ func startLoad(ctx context.Context, url string) *load {
 		defer close(l.done)
 		c := client()
 		defer c.CloseIdleConnections()
-		for wait.For(ctx, pace) == nil {
+		for await.For(ctx, pace) == nil {
 			status, body, err := getWith(c, url)
 			l.asked++
 			if err != nil || status != 200 || !strings.Contains(body, "version") {

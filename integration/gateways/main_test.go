@@ -5,7 +5,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/gatesync/gatesync/testkit/program"
+	"github.com/gatesync/gatesync/internal/testbed/program"
 )
 
 // gatesync is the path of the program under test. It is set once, by TestMain.

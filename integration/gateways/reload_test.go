@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // reloader does what operators have a script for, because nginx and HAProxy read their
@@ -28,7 +28,7 @@ func startReloader(t testing.TB, dir string, check []string, reload func()) *rel
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for seen := ""; wait.For(ctx, 10*time.Millisecond) == nil; {
+		for seen := ""; await.For(ctx, 10*time.Millisecond) == nil; {
 			now := fingerprint(dir)
 			if now == seen {
 				continue

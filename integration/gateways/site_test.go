@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // site is a configuration that the hooks of the settings check, and the gateway that reads it. One
@@ -158,7 +158,7 @@ func (c checked) sameAs(text string) (end func()) {
 	other := make(chan string, 1)
 	go func() {
 		defer close(other)
-		for wait.For(ctx, 2*time.Millisecond) == nil {
+		for await.For(ctx, 2*time.Millisecond) == nil {
 			if is, err := os.ReadFile(filepath.Join(c.tree, c.site.page)); err != nil || string(is) != text {
 				other <- fmt.Sprintf("%q %v", is, err)
 				return

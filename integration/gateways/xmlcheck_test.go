@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/integration/gateways/synapse"
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 )
 
 // controlInDeclaration matches a mistake that XML forbids and the check refuses. Woodstox reads the character as a space.
@@ -48,7 +48,7 @@ func TestXMLCheckAgreesWithWoodstox(t *testing.T) {
 // xmlDocuments returns the examples of package xmlcheck, a document for each name of an encoding, some at the limits, and typos.
 func xmlDocuments(t *testing.T) (docs []string) {
 	read := func(name string) string {
-		text, err := os.ReadFile("../../internal/base/xmlcheck/" + name)
+		text, err := os.ReadFile("../../internal/kinds/xmlcheck/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/testbed/booted"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // This file records what the clients of one real gateway get while a test changes an API.
@@ -78,7 +78,7 @@ func record(g *guide, h *booted.Host, url string, interval time.Duration) *recor
 			done := text == r.last
 			r.mu.Unlock()
 
-			if done || wait.For(ctx, interval) != nil {
+			if done || await.For(ctx, interval) != nil {
 				return
 			}
 		}
@@ -102,10 +102,10 @@ func (r *recorder) answers() answers {
 }
 
 // await returns when a request that ends after this call gets an answer.
-func (r *recorder) await(g *guide, want string) {
+func (r *recorder) awaitSuccess(g *guide, want string) {
 	g.t.Helper()
 	called := time.Now()
-	await(g.t, func() error {
+	awaitSuccess(g.t, func() error {
 		if got := r.answers(); len(got) > 0 && got[len(got)-1].at.After(called) && got[len(got)-1].text == want {
 			return nil
 		}
@@ -123,7 +123,7 @@ func (r *recorder) stopAt(last string) {
 // served waits for the first answer of a kind, and returns its time.
 func (r *recorder) served(g *guide, want string) (at time.Time) {
 	g.t.Helper()
-	await(g.t, func() error {
+	awaitSuccess(g.t, func() error {
 		for _, a := range r.answers() {
 			if a.text == want {
 				at = a.at

@@ -27,7 +27,7 @@ func TestRealAPIManager(t *testing.T) {
 	g.Hosts[0].Must(t, writeAPI(apimAPIs, "ping", 1))
 
 	g.run("3. Share the directories", "5. Start the gateways")
-	apiManager.await(g, g.Hosts...)
+	apiManager.awaitSuccess(g, g.Hosts...)
 	g.run("Verify")
 
 	apiManager.play(g, []situation{
@@ -221,7 +221,7 @@ func refusedUpdate(g *guide) {
 	gw1, gw2, gw3 := g.Hosts[0], g.Hosts[1], g.Hosts[2]
 	restart := func(h *booted.Host) {
 		h.Must(g.t, "systemctl stop apim; truncate -s 0 /run/apim.out; systemctl start apim")
-		apiManager.await(g, h)
+		apiManager.awaitSuccess(g, h)
 	}
 	confirmed(g, gw1, release("r", 5, 1)+publishRelease("r"))
 

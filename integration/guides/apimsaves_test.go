@@ -157,7 +157,7 @@ func startPair(t *testing.T, settings string) *guide {
 	g.Must(t, settings)
 	g.Hosts[0].Must(t, writeAPI(apimAPIs, "ping", 1)+writeAPI(apimAPIs, "backend1", 1)+writeAPI(apimAPIs, "backend2", 2))
 	g.run(steps[:2]...)
-	apiManager.await(g, g.Hosts...)
+	apiManager.awaitSuccess(g, g.Hosts...)
 	g.run(steps[2])
 	return g
 }

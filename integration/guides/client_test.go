@@ -75,7 +75,7 @@ func (c *client) loseGateway(lose func()) {
 func (c *client) watch(t *testing.T, d time.Duration) {
 	t.Helper()
 	want := c.answered.Load() + int64(d/requestInterval)
-	await(t, func() error {
+	awaitSuccess(t, func() error {
 		if left := want - c.answered.Load(); left > 0 && !t.Failed() {
 			return fmt.Errorf("%d requests are not answered", left)
 		}
@@ -83,7 +83,7 @@ func (c *client) watch(t *testing.T, d time.Duration) {
 	})
 }
 
-func await(t *testing.T, try func() error) {
+func awaitSuccess(t *testing.T, try func() error) {
 	t.Helper()
 	if err := booted.Retry(try); err != nil {
 		t.Fatal(err)

@@ -40,7 +40,7 @@ func TestRealMicroIntegrator(t *testing.T) {
 
 	microIntegrator.install(g, product)
 	g.Must(t, "runuser -u wso2 -- mkdir -p "+integratorCARs+"; systemctl start mi")
-	microIntegrator.await(g, g.Hosts...)
+	microIntegrator.awaitSuccess(g, g.Hosts...)
 	setUpIntegrators(g, section[0])
 
 	microIntegrator.play(g, []situation{
@@ -158,7 +158,7 @@ func replaceByHand(g *guide, old []car, lead time.Duration, command string) {
 func expectOneCanary(g *guide, clients []*recorder, old car) {
 	g.t.Helper()
 	for _, client := range clients {
-		client.await(g, version(old.answer))
+		client.awaitSuccess(g, version(old.answer))
 	}
 	time.Sleep(stockPoll) // a file that has reached the other host shows at its next poll
 
@@ -316,7 +316,7 @@ func slowSuccess(g *guide) {
 
 	var outages []outage
 	for _, client := range clients {
-		client.await(g, version(next.answer))
+		client.awaitSuccess(g, version(next.answer))
 		g.t.Log(client)
 		outages = append(outages, client.answers().longestOutage(version(old.answer), version(next.answer)))
 	}

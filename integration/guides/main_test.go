@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/gatesync/gatesync/testkit/program"
+	"github.com/gatesync/gatesync/internal/testbed/program"
 )
 
 // repository is the root of the checkout.

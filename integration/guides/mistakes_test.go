@@ -43,7 +43,7 @@ func TestPromise_NoSinglePoint_Mistakes(t *testing.T) {
 				if m.finding != "change-taken-back" {
 					h.Must(t, "gatesync restore")
 				}
-				await(t, func() error { return h.Run("gatesync wait").Err() })
+				awaitSuccess(t, func() error { return h.Run("gatesync wait").Err() })
 				s.edit(h)
 				s.awaitRecovery()
 			}
@@ -56,7 +56,7 @@ func TestPromise_NoSinglePoint_Mistakes(t *testing.T) {
 // awaitFinding waits until a machine has a finding that is more than a note.
 func (s *site) awaitFinding(h *booted.Host, code string) {
 	s.t.Helper()
-	await(s.t, func() error {
+	awaitSuccess(s.t, func() error {
 		status := strings.Join(strings.Fields(h.Must(s.t, "gatesync status --json || true")), "")
 		if _, rest, found := strings.Cut(status, `"code":"`+code+`","severity":"`); !found || strings.HasPrefix(rest, "note") {
 			return fmt.Errorf("%s does not find %s: %s", h.Name, code, h.Must(s.t, "gatesync status || true"))

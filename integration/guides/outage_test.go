@@ -122,7 +122,7 @@ func (s *site) survive(h *booted.Host, begin fault) {
 	end := begin(s, h)
 	s.edit(s.otherGateway(h))
 	s.client.watch(s.t, maxLag+time.Second)
-	await(s.t, func() error { return s.ready(s.otherGateway(h)) })
+	awaitSuccess(s.t, func() error { return s.ready(s.otherGateway(h)) })
 	end()
 	s.awaitRecovery()
 }
@@ -140,7 +140,7 @@ func (s *site) edit(h *booted.Host) {
 	s.edits++
 	h.Must(s.t, fmt.Sprintf(`echo 'server { listen 80; return 200 "%d"; }' >/etc/nginx/sites-available/default`, s.edits))
 	h.Must(s.t, finishEdit)
-	await(s.t, func() error { return s.servesLastEdit(h) })
+	awaitSuccess(s.t, func() error { return s.servesLastEdit(h) })
 }
 
 func (s *site) servesLastEdit(h *booted.Host) error {
@@ -159,7 +159,7 @@ func (s *site) ready(h *booted.Host) error {
 // awaitRecovery waits until the next machine may go: all serve the last edit and are ready, and the balancer knows it.
 func (s *site) awaitRecovery() {
 	s.t.Helper()
-	await(s.t, func() error {
+	awaitSuccess(s.t, func() error {
 		return errors.Join(booted.Each(s.gateways, s.servesLastEdit), booted.Each(s.members, s.ready))
 	})
 	if s.edits > 1 {
@@ -206,7 +206,7 @@ func (s *site) restoreSnapshot(h *booted.Host) func() {
 	const copyDirs = "for d in /var/lib/gatesync /etc/nginx; do rsync -aX --mkpath --delete --inplace -c --no-specials %s$d/ %s$d; done"
 	h.Must(s.t, "systemctl kill -s STOP gatesync; "+fmt.Sprintf(copyDirs, "", "/root/snapshot")+"; systemctl kill -s CONT gatesync")
 	s.edit(s.otherGateway(h))
-	await(s.t, func() error { return booted.Each(s.gateways, s.servesLastEdit) })
+	awaitSuccess(s.t, func() error { return booted.Each(s.gateways, s.servesLastEdit) })
 	s.lose(h, h.PowerOff)
 	return func() {
 		h.OnDisk(s.t, fmt.Sprintf(copyDirs, "/root/snapshot", ""))
@@ -230,7 +230,7 @@ func (s *site) killDaemon(h *booted.Host) func() {
 // fillDisk waits until the daemon has noticed, because a small edit may still be committed before that.
 func (s *site) fillDisk(h *booted.Host) func() {
 	empty := h.FillDisk(s.t)
-	await(s.t, func() error {
+	awaitSuccess(s.t, func() error {
 		metrics, err := s.client.get("http://" + h.Address + ":7947/metrics")
 		if err == nil && !strings.Contains(metrics, "\ngatesync_data_trouble 1") {
 			err = fmt.Errorf("%s does not report its full disk", h.Name)

@@ -53,7 +53,7 @@ func (p realProduct) install(g *guide, dir string) {
 }
 
 // await waits until the product has started on some hosts.
-func (p realProduct) await(g *guide, hosts ...*booted.Host) {
+func (p realProduct) awaitSuccess(g *guide, hosts ...*booted.Host) {
 	g.t.Helper()
 	output := "/run/" + p.name + ".out"
 	for _, h := range hosts {

@@ -32,7 +32,7 @@ func TestTranscriptsOnTheProduct(t *testing.T) {
 	g.Hosts[0].Must(t, writeAPI(apimAPIs, "ping", 1))
 
 	g.run("3. Share the directories", "5. Start the gateways")
-	apiManager.await(g, g.Hosts...)
+	apiManager.awaitSuccess(g, g.Hosts...)
 	g.run("Verify")
 
 	apiManager.play(g, []situation{{"the shared guides", replaySharedPages}})

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/testbed/booted"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // `up --standby` finds the gateway's unit or asks for it, and leaves an operator's own hooks alone.
@@ -56,7 +56,7 @@ func TestUpFindsTheUnitOfWSO2(t *testing.T) {
 func followReadiness(g *guide, path string, most int) (stop func()) {
 	requests := 0
 	end := periodic.InBackground(g.t.Context(), func(ctx context.Context) {
-		for wait.For(ctx, time.Second) == nil {
+		for await.For(ctx, time.Second) == nil {
 			var unready []error
 			for _, h := range g.Hosts {
 				if _, err := newClient(g.Hosts[0]).get("http://" + h.Address + ":7947/readyz"); err != nil {
@@ -112,7 +112,7 @@ func TestRealAPIManagerSwitches(t *testing.T) {
 		systemd-run --unit=files --property=Type=forking bindfs /shared/gw /mnt/gw
 		for dir in `+apimServer+" "+apimRepository+`/tenants; do rm -r $dir; ln -s /mnt/gw/${dir##*/} $dir; done
 		systemctl start apim`)
-	apiManager.await(g, g.Hosts...)
+	apiManager.awaitSuccess(g, g.Hosts...)
 
 	const up = "gatesync up --service --gateway wso2=/opt/apim --standby /srv/standby --http 0.0.0.0:7947"
 	t.Log(gw1.Must(t, up+"; gatesync wait"))

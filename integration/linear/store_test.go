@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const treeName = "server"
@@ -252,9 +252,9 @@ func viewOf(store *raftstore.Store, r Read) (Found, error) {
 func (s *stores) trouble(ctx context.Context, rng *rand.Rand) {
 	for ctx.Err() == nil {
 		end := s.fault(rng)
-		_ = wait.For(ctx, time.Duration(100+rng.IntN(700))*time.Millisecond)
+		_ = await.For(ctx, time.Duration(100+rng.IntN(700))*time.Millisecond)
 		end()
-		_ = wait.For(ctx, time.Duration(rng.IntN(500))*time.Millisecond)
+		_ = await.For(ctx, time.Duration(rng.IntN(500))*time.Millisecond)
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // farm is the set-up with which docs/shared-mounts.md begins. Models of API Manager read both their trees from one
@@ -215,7 +215,7 @@ func (s *farm) traffic(most int) {
 
 	requests := 0
 	stop := periodic.InBackground(context.Background(), func(ctx context.Context) {
-		for second := 0; wait.For(ctx, time.Second) == nil && !t.Failed(); second++ {
+		for second := 0; await.For(ctx, time.Second) == nil && !t.Failed(); second++ {
 			for _, n := range s.nodes {
 				if second%checkEvery == 0 {
 					check(n)

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // load simulates gateways while faults happen. On each node, one writes files under the node's
@@ -64,7 +64,7 @@ func (l *load) end() {
 }
 
 func (l *load) writer(ctx context.Context, n *node) {
-	for i := 0; wait.For(ctx, time.Duration(100+rand.IntN(300))*time.Millisecond) == nil; i++ {
+	for i := 0; await.For(ctx, time.Duration(100+rand.IntN(300))*time.Millisecond) == nil; i++ {
 		path := fmt.Sprintf("%s/%s/%d.xml", n.name, []string{"plain", "moved"}[i%2], rand.IntN(loadFiles))
 		text := sealed(fmt.Sprintf("%s, write %d", n.name, i))
 		l.gate.RLock()
@@ -100,7 +100,7 @@ func (l *load) put(n *node, path, text string, move, back bool) {
 
 func (l *load) reader(ctx context.Context, n *node) {
 	seen := map[string]bool{}
-	for wait.For(ctx, time.Duration(20+rand.IntN(80))*time.Millisecond) == nil {
+	for await.For(ctx, time.Duration(20+rand.IntN(80))*time.Millisecond) == nil {
 		from := l.c.nodes[rand.IntN(len(l.c.nodes))]
 		if from == n {
 			continue

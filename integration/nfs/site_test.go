@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 // site has standby copies and an operator's own hooks. Three gateways read one directory of an
@@ -265,7 +265,7 @@ func (s *site) publish() *publisher {
 	round := s.edits
 	for _, n := range s.nodes {
 		ended.Go(func() {
-			for i := 0; wait.For(ctx, 900*time.Millisecond) == nil; i++ {
+			for i := 0; await.For(ctx, 900*time.Millisecond) == nil; i++ {
 				path := fmt.Sprintf("%spublished-%d-%s-%d.xml", apis, round, n.name, i)
 				_ = withinAsGateway(5*time.Second, func() error { return p.write(n.tree, path) })
 			}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/testkit/treediff"
+	"github.com/gatesync/gatesync/internal/testbed/treediff"
 )
 
 // snapshot is the content of a tree as the test itself has read it. It has the kind, the mode,

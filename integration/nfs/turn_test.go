@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/lease"
 	"github.com/gatesync/gatesync/internal/testbed/apim"
+	"github.com/gatesync/gatesync/raftstore/lease"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // The guest has no systemd. This script and the type unit stand in for it, with the one service apim on each host.
@@ -82,7 +82,7 @@ func (u *unit) setState(state string) error {
 func (u *unit) run(ctx context.Context) (err error) {
 	var process *exec.Cmd
 	exited := make(chan struct{}, 1)
-	for err == nil && wait.For(ctx, 500*time.Millisecond) == nil {
+	for err == nil && await.For(ctx, 500*time.Millisecond) == nil {
 		if len(exited) > 0 {
 			<-exited
 			process = nil

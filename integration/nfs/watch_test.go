@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 
 	"golang.org/x/sys/unix"
 )
@@ -45,7 +45,7 @@ func (n *node) watch() *watch {
 }
 
 func (w *watch) run(ctx context.Context) {
-	for wait.For(ctx, 200*time.Millisecond) == nil {
+	for await.For(ctx, 200*time.Millisecond) == nil {
 		_, took, err := w.n.askStatus(ctx)
 		if ctx.Err() != nil {
 			return

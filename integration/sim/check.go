@@ -3,9 +3,9 @@ package sim
 import (
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // checkSettled checks the whole cluster after the writes and faults have ended. Each tree must

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/tempname"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/tempname"
 )
 
 // deletionOracle checks the promise of the deletion guard in the log, independently of what the loops count.

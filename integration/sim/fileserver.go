@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/mounts/standby"
+	"github.com/gatesync/gatesync/internal/trees/standby"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/members/leader"
+	"github.com/gatesync/gatesync/internal/members/peers"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/leader"
-	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/lease"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/lease"
 )
 
 // lockOptions returns DefaultOptions with runs of `gatesync lock`, which outlast crashes of their daemons and cut links.

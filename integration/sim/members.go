@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/internal/members/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

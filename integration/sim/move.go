@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/mounts/relocate"
+	"github.com/gatesync/gatesync/internal/trees/relocate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // nodeOracle checks what the loop of one node requests against what its gateway and its executor

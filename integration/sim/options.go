@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/mounts/standby"
+	"github.com/gatesync/gatesync/internal/trees/standby"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )

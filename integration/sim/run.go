@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 const (

@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/operation"
-	"github.com/gatesync/gatesync/internal/mounts/relocate"
-	"github.com/gatesync/gatesync/internal/mounts/standby"
+	"github.com/gatesync/gatesync/internal/trees/relocate"
+	"github.com/gatesync/gatesync/internal/trees/standby"
+	"github.com/gatesync/gatesync/syncer/operation"
 )
 
 // standbyCopy is the standby copy of a node, and the daemon's decision about it. The decision is the real one.

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/operation"
-	"github.com/gatesync/gatesync/internal/mounts/relocate"
+	"github.com/gatesync/gatesync/internal/trees/relocate"
+	"github.com/gatesync/gatesync/syncer/operation"
 )
 
 // supervisorOptions returns SwitchOptions in which operations take time, and operators request more of them.

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/internal/mounts/standby"
+	"github.com/gatesync/gatesync/internal/trees/standby"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/members/lease"
-	"github.com/gatesync/gatesync/internal/mounts/relocate"
-	"github.com/gatesync/gatesync/internal/mounts/standby"
 	"github.com/gatesync/gatesync/internal/rollout/turn"
+	"github.com/gatesync/gatesync/internal/trees/relocate"
+	"github.com/gatesync/gatesync/internal/trees/standby"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/lease"
 )
 
 const (

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/rollout/turn"
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // The guide's HAProxy has the default timers.
@@ -103,7 +103,7 @@ func (b *balancer) check(ctx context.Context) {
 	var checking sync.WaitGroup
 	for _, s := range b.servers {
 		checking.Go(func() {
-			for next := first; wait.For(ctx, time.Until(next)) == nil; next = next.Add(checkInterval) {
+			for next := first; await.For(ctx, time.Until(next)) == nil; next = next.Add(checkInterval) {
 				b.checkOnce(s)
 			}
 		})

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/testbed/apim"
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // outcome is what has been seen in one run.
@@ -99,7 +99,7 @@ func works(answer string) bool {
 }
 
 func (c *client) ask(ctx context.Context, first time.Duration) {
-	for pause := first; wait.For(ctx, pause) == nil; pause = c.interval {
+	for pause := first; await.For(ctx, pause) == nil; pause = c.interval {
 		c.round()
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -30,7 +30,7 @@ func (o *oracle) watch() (stop func()) {
 	o.c.OnLoad(o.loaded)
 	var looking sync.WaitGroup
 	looking.Go(func() {
-		for wait.For(ctx, lookInterval) == nil {
+		for await.For(ctx, lookInterval) == nil {
 			for _, n := range o.c.Nodes() {
 				o.look(n, n.Ready())
 			}

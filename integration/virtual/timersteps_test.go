@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // This file has the members that run `resync` from a timer instead of a daemon.
@@ -55,7 +55,7 @@ func (s *session) startTimer(args []string) error {
 func (s *session) runTimer(ctx context.Context, t *timer, pause time.Duration) {
 	defer close(t.ticks)
 	var unjudged []*write
-	for wait.For(ctx, pause) == nil {
+	for await.For(ctx, pause) == nil {
 		unjudged = append(unjudged, s.oracle.takeEdits(s.node)...)
 		before := s.node.Files()
 		run := tick{begun: time.Now()}

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/testbed/apim"
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // This file has the steps, the seeds' work and the oracle's rule that concern only WSO2.
@@ -219,7 +219,7 @@ func (p *play) refusalLeft() error {
 func (o *oracle) watchConfirmations(ctx context.Context) {
 	before := map[*vcluster.Node]string{}
 	asked := map[*vcluster.Node]time.Time{}
-	for wait.For(ctx, 2*lookInterval) == nil {
+	for await.For(ctx, 2*lookInterval) == nil {
 		o.checkRepeats()
 		for _, n := range o.c.Gateways() {
 			if o.c.Kind() != vcluster.WSO2 || !n.Machine.Runs() {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/setting"
+	"github.com/gatesync/gatesync/config/setting"
 )
 
 const (

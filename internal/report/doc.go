@@ -1,8 +1,13 @@
-// Package report is the room for the question: what are people told? It has no code of its own.
+// Package report reports the state of a node.
 //
-//	browse     files, history, differences and the lists of other nodes, for the status page
-//	diagnosis  judges a node and its cluster, as findings with stable codes and remedies
-//	notify     tells a webhook or a command when a finding begins and ends, once for the cluster
-//	public     what the page, notifications and the log show without a sign-in
-//	session    the links of `gatesync open`, and the sessions that they begin
+//   - Hello is what the node says about itself to other members, once a second.
+//   - Status is what `gatesync status` shows.
+//   - State and Unready answer the HTTP port, for /metrics and /readyz.
+//   - SeenNow is what the node saves in seen.json.
+//
+// A Report only reads the parts of the node. It bounds its questions to the trees, because
+// a tree whose mount hangs does not answer.
+//
+// Package node makes one Report before anything runs. All methods are safe
+// for concurrent use.
 package report

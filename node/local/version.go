@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gatesync/gatesync/internal/members/logformat"
-	"github.com/gatesync/gatesync/internal/members/minversion"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/transport/minversion"
 )
 
 // ProgramServer tells commands the version of the daemon.

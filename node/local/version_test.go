@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/internal/members/minversion"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport/minversion"
 )
 
 // statusOnly is a daemon of 1.5.0 or before.

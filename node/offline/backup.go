@@ -10,11 +10,11 @@ import (
 
 	"github.com/gatesync/gatesync/backup"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/edits/rules"
-	"github.com/gatesync/gatesync/node/content"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/trees/content"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // Backup writes a backup of a stopped node, up to the newest entry that the node knew to be

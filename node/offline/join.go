@@ -13,11 +13,11 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/logformat"
-	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/members/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/transport"
 )
 

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/node/content"
-	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/node/export"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/trees/content"
+	"github.com/gatesync/gatesync/internal/trees/export"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 )

@@ -12,11 +12,11 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/internal/members/pair"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/transport/pair"
 )
 
 const (
@@ -43,7 +43,7 @@ func joinSurvivor(ctx context.Context, cfg config.Config, o JoinOptions, noQuoru
 	defer periodic.InBackground(ctx, port.Run)()
 	for {
 		made, err := joinOnce(ctx, cfg, o)
-		if !called.Load() || !mayBeRecovering(err) || wait.For(ctx, survivorInterval) != nil {
+		if !called.Load() || !mayBeRecovering(err) || await.For(ctx, survivorInterval) != nil {
 			return made, err
 		}
 	}

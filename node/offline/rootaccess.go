@@ -10,12 +10,12 @@ import (
 
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/edits/rules"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/host/access"
 	"github.com/gatesync/gatesync/internal/host/fsuser"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // makeJoinerRoots makes the missing directories of trees. It leaves none more open than that of the member that has admitted this node.

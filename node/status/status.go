@@ -3,10 +3,10 @@ package status
 import (
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/work"
 	"github.com/gatesync/gatesync/internal/rollout/planner"
-	"github.com/gatesync/gatesync/node/content"
-	"github.com/gatesync/gatesync/node/release"
-	"github.com/gatesync/gatesync/work"
+	"github.com/gatesync/gatesync/internal/rollout/release"
+	"github.com/gatesync/gatesync/internal/trees/content"
 )
 
 // Status is what `status --json` prints. Other programs read it, so fields are only ever

@@ -5,8 +5,8 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // A member that leaves, or is silent for long, is forgotten. The state keeps only the id, the name and

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func forgetting(id string) *pb.Command {

@@ -3,8 +3,8 @@ package machine
 import (
 	"fmt"
 
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // Format is the first format of the log. Every log begins with it, and SetFormat

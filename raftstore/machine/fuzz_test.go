@@ -7,10 +7,10 @@ import (
 
 	gproto "google.golang.org/protobuf/proto"
 
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // FuzzApply checks that no entry makes the machine panic, or brings it into a state that a snapshot

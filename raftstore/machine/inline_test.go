@@ -5,8 +5,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func TestPromise_NoLoss_OnlyTheRightContentReplacesReceipts(t *testing.T) {

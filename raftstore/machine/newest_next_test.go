@@ -5,8 +5,8 @@ package machine
 import (
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // The next version behaves like the one before until an entry raises the format. After that entry

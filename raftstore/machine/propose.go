@@ -5,11 +5,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/inline"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/inline"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // maxMessage bounds the message of a changeset, in bytes.

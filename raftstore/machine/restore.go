@@ -10,11 +10,11 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/logformat"
+	"github.com/gatesync/gatesync/internal/store/records"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/records"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // maxRecord bounds one record of a snapshot, in bytes. The largest is the commit

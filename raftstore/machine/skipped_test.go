@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/fatal"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 const olderCommits = 20

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/store/records"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/records"
 )
 
 // Frozen is the state of a machine at one moment. It never changes, and can be

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func TestAJoinerTakesItsPredecessorsPlaceInOneStep(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // maxTrees bounds the number of trees.

@@ -2,8 +2,8 @@ package loop
 
 import (
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/edits/tempname"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/tempname"
 )
 
 // changeOverhead is the size of a change in the log without its path and target.

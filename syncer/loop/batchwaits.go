@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/deletions"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
 )
 
 // This file has the reasons that keep related edits in one batch, so that a gateway on another node never sees half of them.

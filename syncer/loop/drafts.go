@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/deletions"
-	"github.com/gatesync/gatesync/internal/edits/tempname"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
+	"github.com/gatesync/gatesync/syncer/tempname"
 )
 
 // This file keeps edits from the log until their writer has finished (Config.Drafts). The gateway's planner decides when that is.

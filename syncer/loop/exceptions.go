@@ -1,8 +1,8 @@
 package loop
 
 import (
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // This file has the exceptions to the comparison in decide, in the order in which they apply.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 func TestRefusedBatchOfALargeImport(t *testing.T) {

@@ -1,8 +1,8 @@
 package loop
 
 import (
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // This file prepares the steps by which the disk follows the log.

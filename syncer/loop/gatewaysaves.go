@@ -3,8 +3,8 @@ package loop
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // This file carries out what the gateway's log says about a difference (Observation.Verdict).

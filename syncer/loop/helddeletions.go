@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/deletions"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // heldDeletions has the held deletions that may be the first half of a deployment. They are judged

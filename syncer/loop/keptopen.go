@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/openfile"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/openfile"
 )
 
 // openFiles has the files that the last look has found open for writing.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/deletions"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
 )
 
 // This file keeps what the deletion guard knows about new files. Each of them can succeed one

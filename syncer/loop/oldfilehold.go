@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/edits/oldfiles"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/oldfiles"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // This file keeps old files from spreading (docs/design/decisions/trees.md, under "Old files are no edits").

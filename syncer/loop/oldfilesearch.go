@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/edits/oldfiles"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/oldfiles"
 )
 
 // This file collects what has changed while the daemon or the gateway was stopped, and lets package oldfiles judge it as a whole.

@@ -3,9 +3,9 @@ package loop
 import (
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // saveOverwrittenEdit saves an edit that was read and not committed, if a look shows that the gateway has written over it.

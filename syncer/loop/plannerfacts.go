@@ -1,8 +1,8 @@
 package loop
 
 import (
-	"github.com/gatesync/gatesync/internal/edits/tempname"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/tempname"
 )
 
 // Outlook is a Placement with what the other trees of a gateway must know about this one. It is just as cheap.

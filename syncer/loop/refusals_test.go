@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/deletions"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
 )
 
 // refuse notes that the check has refused a change of a path.

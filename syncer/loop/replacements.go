@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/deletions"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
 )
 
 // This file keeps a file on the disk until its replacement can be written. A committed removal waits for

@@ -3,8 +3,8 @@ package loop
 import (
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // A restore causes no commit. The changes that it leaves may pass the check or the deletion guard without

@@ -1,8 +1,8 @@
 package loop
 
 import (
-	"github.com/gatesync/gatesync/internal/edits/oldfiles"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/oldfiles"
 )
 
 // rootGone voids all looks and stops all work until the root is back.

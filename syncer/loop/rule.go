@@ -1,8 +1,8 @@
 package loop
 
 import (
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // rule carries out an operator's decision about held paths. While the root is lost, a

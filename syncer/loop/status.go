@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/openfile"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/openfile"
 )
 
 // Status is what a Loop reports about itself. Its readers share its maps and lists, and must not

@@ -3,8 +3,8 @@ package loop
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/tempname"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/tempname"
 )
 
 // This file delays new paths with temporary names until the program that writes the tree has

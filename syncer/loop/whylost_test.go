@@ -3,8 +3,8 @@ package loop
 import (
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 func TestOnlyALaterCommandReplacesAWaitingEdit(t *testing.T) {

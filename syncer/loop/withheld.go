@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/deletions"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // Withheld takes paths out of a batch that is not answered yet, and holds them. Their notes have only Guard and Why.

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/internal/host/access"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // maxAccessTroubles bounds the paths that are remembered. Each scan fills the list again.

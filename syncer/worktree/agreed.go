@@ -1,8 +1,8 @@
 package worktree
 
 import (
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // AgreedIn passes the entries of a record file to each, and returns the identity of the directory that they describe.

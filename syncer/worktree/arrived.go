@@ -4,8 +4,8 @@ import (
 	"errors"
 	"os"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // Arrived names files that have the new content of paths instead of the blob store. The caller

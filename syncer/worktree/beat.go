@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // Beat checks the root. It notices that the root was replaced or is gone, or that its mount

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/gatesync/gatesync/internal/rollout/lostedit"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/lostedit"
 )
 
 // Values in the record file have a compact form of their own: a format byte, then

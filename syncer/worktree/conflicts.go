@@ -13,11 +13,11 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Conflict is content that was in the tree and lost against a committed revision.
@@ -184,7 +184,7 @@ func (t *Tree) settledLook(ctx context.Context, root vfs.FS, p manifest.Path) (l
 		default:
 			return obs, fmt.Errorf("%q: %s", p, obs.Why)
 		}
-		if wait.For(ctx, minQuarantineDelay) != nil {
+		if await.For(ctx, minQuarantineDelay) != nil {
 			return obs, fmt.Errorf("%q: %s: %w", p, obs.Why, ctx.Err())
 		}
 	}

@@ -1,8 +1,8 @@
 package worktree
 
 import (
-	"github.com/gatesync/gatesync/internal/edits/repair"
-	"github.com/gatesync/gatesync/sealed"
+	"github.com/gatesync/gatesync/internal/store/sealed"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // copyCount is the result of CountCopies for one version of the records.

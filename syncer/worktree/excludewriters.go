@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/openfile"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/syncer/openfile"
 )
 
 // exclusion is what shows that no program is in the middle of writing a file. It may have neither

@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/internal/base/pieces"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/product"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/syncer/product"
 )
 
 // rootPlace is the directory that the records describe.

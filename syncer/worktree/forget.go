@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/gatesync/gatesync/sealed"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 )
 
 // ForgetAgreement makes a record file say nothing about the disk any more, because the log that

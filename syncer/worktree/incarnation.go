@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 
-	"github.com/gatesync/gatesync/sealed"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 )
 
 // dropOlderIncarnation makes the records of an older incarnation of the cluster void. Its

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/product"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/syncer/product"
 )
 
 // An installer may reach the tree before the file by which a new product is recognized. This file guesses that, and only delays.
@@ -37,7 +37,7 @@ func (k *rootKeeper) AwaitInstaller(ctx context.Context, changes []manifest.Chan
 	if w.lookedAt.Load() > old || !slices.ContainsFunc(changes, unpacked) {
 		return
 	}
-	for last := product.Activity(w.dir.Home); wait.For(ctx, lookInterval) == nil && k.checkProduct(nil) == nil; {
+	for last := product.Activity(w.dir.Home); await.For(ctx, lookInterval) == nil && k.checkProduct(nil) == nil; {
 		before := last
 		if last = product.Activity(w.dir.Home); last == before {
 			break
@@ -48,5 +48,5 @@ func (k *rootKeeper) AwaitInstaller(ctx context.Context, changes []manifest.Chan
 
 func shrinks(ctx context.Context, dir string) bool {
 	before := product.Count(dir)
-	return wait.For(ctx, lookInterval) == nil && product.Count(dir) < before
+	return await.For(ctx, lookInterval) == nil && product.Count(dir) < before
 }

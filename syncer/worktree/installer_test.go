@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/product"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/product"
 )
 
 func TestOnlyAnInstallersChangesWaitForIt(t *testing.T) {

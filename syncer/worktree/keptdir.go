@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/oldfiles"
 	"github.com/gatesync/gatesync/internal/host/mounttable"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/syncer/oldfiles"
 )
 
 // This file recognizes a release that an operator has kept and put back. Its files have old times, like those of a backup.

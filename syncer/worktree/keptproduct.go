@@ -1,8 +1,8 @@
 package worktree
 
 import (
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // This file recognizes a whole product that an operator has kept and put back, to roll a release back.

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 
 	"github.com/gatesync/gatesync/internal/base/realpath"
-	"github.com/gatesync/gatesync/internal/edits/product"
 	"github.com/gatesync/gatesync/internal/host/mounttable"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/syncer/product"
 )
 
 // This file recognizes a mount that is missing. What its mount point shows meanwhile may look like a new installation.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // listings is a root of which only these directories can be listed.

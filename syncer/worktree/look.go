@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
-	"github.com/gatesync/gatesync/internal/edits/openfile"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/syncer/openfile"
 )
 
 // racyWindow is the time after a change of an inode in which a further write may
@@ -348,7 +348,7 @@ func (t *Tree) lease(ctx context.Context, f vfs.File) (vfs.Lease, error) {
 		if !errors.Is(err, vfs.ErrWriter) {
 			break
 		}
-		if err := wait.For(ctx, d); err != nil {
+		if err := await.For(ctx, d); err != nil {
 			return nil, err
 		}
 		l, err = f.Lease()

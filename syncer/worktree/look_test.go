@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // beforePutHook is a PutContent that does something before it reads.

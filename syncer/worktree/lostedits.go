@@ -5,11 +5,11 @@ import (
 	"errors"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
-	"github.com/gatesync/gatesync/internal/rollout/lostedit"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/lostedit"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // This file records lost edits for the commands that report them. Unlike saved copies, they include deletions,

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/gatesync/gatesync/internal/members/logformat"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // markerFormat is the newest marker that this program understands.

@@ -8,10 +8,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // overwriting ends the staged name that marks an Overwrite which has begun.
@@ -128,7 +128,7 @@ func (a *applier) keepLateEdit(j *stepJob, h *openedFile) {
 			lost.Size, lost.Digest, lost.MTime = ref.Size, ref.Digest, after.MTime
 			break
 		}
-		if wait.For(ctx, minQuarantineDelay) != nil {
+		if await.For(ctx, minQuarantineDelay) != nil {
 			a.t.logger.Error("a program still writes to a file that a change has replaced; that edit is lost", "path", j.step.Path, "err", err)
 			return
 		}

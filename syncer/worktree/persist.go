@@ -9,12 +9,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -45,14 +44,14 @@ type persister struct {
 	followed    manifest.Revision // kept back until late is empty
 	failing     string            // why the last transaction failed
 
-	ready   wait.Signal
+	ready   await.Signal
 	damaged chan error // gets the reason when the records turn out to be damaged
 	slow    sync.WaitGroup
 }
 
 func newPersister(rec *records, root *rootKeeper, logger *slog.Logger) *persister {
 	return &persister{records: rec, root: root, logger: logger, lateFlushes: map[manifest.Path]uint64{},
-		ready: wait.NewSignal(), damaged: make(chan error, 1)}
+		ready: await.NewSignal(), damaged: make(chan error, 1)}
 }
 
 // add hands over a job. It never blocks.
@@ -170,7 +169,7 @@ func (p *persister) commit(ctx context.Context, jobs []Job) error {
 		if said != err.Error() {
 			p.logger.Error("cannot write the tree's records; trying again", "file", p.records.file, "err", err)
 		}
-		if wait.For(ctx, persistRetryInterval) != nil {
+		if await.For(ctx, persistRetryInterval) != nil {
 			return err
 		}
 	}

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // planEntry describes a staged name on disk. It is written before the first swap,

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -42,7 +42,7 @@ type displacedFile struct {
 type quarantine struct {
 	mu    sync.Mutex
 	items []displacedFile
-	wake  wait.Signal
+	wake  await.Signal
 }
 
 func (q *quarantine) add(d displacedFile) {

@@ -9,10 +9,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/rollout/lostedit"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/lostedit"
 )
 
 // The buckets of a record file.

@@ -13,11 +13,11 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs/errorfs"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/vfs/errorfs"
 )
 
 func drawEntry(t *rapid.T) manifest.Entry {

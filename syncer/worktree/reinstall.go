@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/oldfiles"
-	"github.com/gatesync/gatesync/internal/edits/product"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/syncer/oldfiles"
+	"github.com/gatesync/gatesync/syncer/product"
 )
 
 // This file tells a new installation from a deployment. Both put other files at the tree's path.

@@ -3,8 +3,8 @@ package worktree
 import (
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // An operator can read in which way a file differs from the expected one.

@@ -3,9 +3,9 @@ package worktree
 import (
 	"sync"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // findRenames marks the jobs that get their file from the removal before them. A file that needs

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // A crash after the link and before the rename leaves the file in the tree with a second,

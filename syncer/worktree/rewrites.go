@@ -3,8 +3,8 @@ package worktree
 import (
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 

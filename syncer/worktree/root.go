@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 const (
@@ -72,8 +72,8 @@ type rootKeeper struct {
 	outage    atomic.Bool // its file server has failed since the root was last found
 	labels    labelPolicy
 	install   installWatch
-	markerDue atomic.Bool // Verify has found work for Tend
-	Kick      wait.Signal // ends a pause of the goroutine that looks for the root
+	markerDue atomic.Bool  // Verify has found work for Tend
+	Kick      await.Signal // ends a pause of the goroutine that looks for the root
 	free      atomic.Int64
 	accepted  atomic.Pointer[markerFileContent] // the last one that was in order; it need not be parsed again
 
@@ -92,7 +92,7 @@ type rootKeeper struct {
 func newRootKeeper(open func() (vfs.FS, error), want Marker, logger *slog.Logger) *rootKeeper {
 	k := &rootKeeper{
 		open: open, want: want, logger: logger, lost: "not opened yet",
-		onLost: func(string) {}, since: want.Generation, Kick: wait.NewSignal(),
+		onLost: func(string) {}, since: want.Generation, Kick: await.NewSignal(),
 		onMake: func(string) error { return nil }, onFound: func(*Found) error { return nil },
 		onPlace: func(rootPlace) error { return nil }, hadFiles: func() bool { return false },
 		restored: func(vfs.FS) (bool, error) { return false, nil }, lastChange: func() int64 { return 0 },

@@ -3,10 +3,10 @@ package worktree
 import (
 	"fmt"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // This file saves what is about to leave the tree, before the first step of a group.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 func TestRestoringACopySavesWhatNoRevisionHas(t *testing.T) {

@@ -1,8 +1,8 @@
 package worktree
 
 import (
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // storedNote gives a restored path a guard that version 1.0.0 knows, because that would send a path with an unknown one.

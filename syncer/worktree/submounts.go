@@ -1,8 +1,8 @@
 package worktree
 
 import (
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // sharedAt reports whether other machines write to a path of the root.

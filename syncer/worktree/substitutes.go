@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/internal/host/access"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 const metaSubstitutes = "substitutes"

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Surveyed is one path of a target, with its entry on disk and the entry after
@@ -92,7 +92,7 @@ func (t *Target) restedLook(ctx context.Context, root vfs.FS, at loop.LookAt, si
 		if obs.Result != loop.Busy || waited > t.busyTimeout && (obs.Rest == 0 || waited > loop.QuietPeriod) {
 			return obs, nil
 		}
-		if err := wait.For(ctx, minQuarantineDelay); err != nil {
+		if err := await.For(ctx, minQuarantineDelay); err != nil {
 			return obs, err
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // put moves the staged file or symlink into place.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Target is a Tree that receives pushes. The caller decides what changes. One
@@ -203,7 +203,7 @@ func (t *Target) Settle(ctx context.Context) {
 				settled = false
 			}
 		}
-		if settled || wait.For(ctx, minQuarantineDelay) != nil {
+		if settled || await.For(ctx, minQuarantineDelay) != nil {
 			return
 		}
 	}

@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
-	"github.com/gatesync/gatesync/internal/edits/product"
-	"github.com/gatesync/gatesync/internal/edits/treelink"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/host/access"
 	"github.com/gatesync/gatesync/internal/host/platform"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/syncer/product"
+	"github.com/gatesync/gatesync/syncer/treelink"
 )
 
 // Blobs is the node's own blob store, as a Tree uses it. *blob.Store implements
@@ -206,7 +206,7 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	cfg.SetDefaults()
 	t := &Tree{
 		cfg: cfg, hooks: hooks, logger: cfg.Logger.With("tree", cfg.Tree),
-		quarantine: &quarantine{wake: wait.NewSignal()}, rests: newQuietTracker(), runPrefix: fmt.Sprintf("%x", cfg.Now().UnixNano()),
+		quarantine: &quarantine{wake: await.NewSignal()}, rests: newQuietTracker(), runPrefix: fmt.Sprintf("%x", cfg.Now().UnixNano()),
 	}
 	t.unclaimed = newQuietTracker()
 	t.unclaimed.repeated = true

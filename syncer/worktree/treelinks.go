@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"path/filepath"
 
-	"github.com/gatesync/gatesync/internal/edits/repair"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // treeLink returns the replicated target of a link into a connected tree, and "" for any other link.

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // On a root without chmod (vfs.Capabilities.NoChmod) the modes on disk say nothing about the replicated ones.

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // unpackTime is how long Tomcat may still be unpacking a WAR that has been deleted. It writes its tracker last.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 func TestOnlyATrackerKeepsAFolderAfterItsWAR(t *testing.T) {

@@ -3,11 +3,11 @@ package worktree
 import (
 	"io"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/kinds/author"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // This file asks about the files of a gateway that writes into its own tree.

@@ -8,11 +8,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/edits/tempname"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/store/sealed"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/syncer/tempname"
 )
 
 // This file saves edits that were read and not committed as conflicts when their directory is gone.

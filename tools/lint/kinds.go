@@ -25,10 +25,10 @@ var (
 
 // releasedNames has the identifiers and the parts of literals that a release demands, by package.
 var releasedNames = map[string][]string{
-	"node/internal/tree":      {"WSO2Worker"},              // the values of the setting gateway_role
-	"syncer/loop":             {"has renamed it to .back"}, // the text of a stored note
-	"node/offline":            {"WSO2Manager"},
-	"internal/edits/oldfiles": {`json:"synapse,`}, // a key in the records
+	"internal/trees/tree": {"WSO2Worker"},              // the values of the setting gateway_role
+	"syncer/loop":         {"has renamed it to .back"}, // the text of a stored note
+	"node/offline":        {"WSO2Manager"},
+	"syncer/oldfiles":     {`json:"synapse,`}, // a key in the records
 	// The texts of two findings that only API Manager has.
 	"internal/report/diagnosis": {"not API Manager's sequence", "The Publisher still shows"},
 }

@@ -11,15 +11,15 @@ func TestOnlyAKindKnowsItsNames(t *testing.T) {
 		name, dir, imports, code string
 		want                     string // part of the breach; "" for none
 	}{
-		{"an import", "node/release", "internal/kinds/wso2", "", "imports"},
+		{"an import", "internal/rollout/release", "internal/kinds/wso2", "", "imports"},
 		{"an import of a part", "syncer", "internal/kinds/wso2/carbon", "", "imports"},
 		{"an import of another kind", "internal/rollout/planner", "internal/kinds/nginx", "", "imports"},
 		{"an import of a new kind", "internal/base/text", "internal/kinds/beacon", "", "imports"},
-		{"the list of kinds", "node/api", "internal/kinds", "", ""},
-		{"the questions", "node/api", "internal/kinds/kind", "", ""},
-		{"an extension", "node/api", "", `const ext = ".car"`, `p.go:2: spells ".car"`},
+		{"the list of kinds", "internal/api", "internal/kinds", "", ""},
+		{"the questions", "internal/api", "internal/kinds/kind", "", ""},
+		{"an extension", "internal/api", "", `const ext = ".car"`, `p.go:2: spells ".car"`},
 		{"a backup", "syncer/worktree", "", `const ext = ".back"`, `spells ".back"`},
-		{"a folder", "internal/edits/deletions", "", `const dir = "a/synapse-configs"`, `spells "synapse"`},
+		{"a folder", "syncer/deletions", "", `const dir = "a/synapse-configs"`, `spells "synapse"`},
 		{"an identifier", "syncer/loop", "", `var isRefusedCAR bool`, `CAR"`},
 		{"a message", "node", "", `const advice = "Save it in the Publisher."`, `spells "Publisher"`},
 		{"similar words", "node", "", `var carrier, DISCARD, publisher = "a.cart", "CARE", 0`, ""},

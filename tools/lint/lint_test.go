@@ -15,9 +15,9 @@ func TestLayerBreaches(t *testing.T) {
 		imports    []string
 		want       string // part of the breach; "" for none
 	}{
-		{"down", "syncer", []string{"manifest", "vfs/errorfs"}, ""},
-		{"family", "vfs/errorfs", []string{"vfs"}, ""},
-		{"a program uses the testkit", "cmd/gatesync", []string{"testkit/gen"}, ""},
+		{"down", "syncer", []string{"manifest", "internal/host/vfs/errorfs"}, ""},
+		{"family", "internal/host/vfs/errorfs", []string{"vfs"}, ""},
+		{"a program uses the testkit", "cmd/gatesync", []string{"internal/testbed/gen"}, ""},
 		{"up", "manifest", []string{"blob"}, "strictly down"},
 		{"sideways", "syncer", []string{"raftstore"}, "strictly down"},
 		{"stranger", "helpers", nil, "no level"},

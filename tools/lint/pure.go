@@ -13,7 +13,7 @@ import (
 // result.
 var pure = []string{
 	"raftstore/machine", "syncer/loop", "internal/rollout/planner", "internal/rollout/handover", "internal/rollout/serving",
-	"internal/edits/operation", "internal/edits/oldfiles", "internal/base/setting",
+	"syncer/operation", "syncer/oldfiles", "config/setting",
 }
 
 // outside lists the packages of the standard library, and beside it, that reach

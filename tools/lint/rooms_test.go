@@ -8,11 +8,11 @@ import (
 
 func TestRoomBreaches(t *testing.T) {
 	tests := []struct{ name, from, dependency, want string }{
-		{"down", "internal/rollout/planner", "internal/edits/repair", ""},
+		{"down", "internal/rollout/planner", "syncer/repair", ""},
 		{"the same room", "internal/rollout/handover", "internal/rollout/turn", ""},
 		{"a top folder", "internal/base/text", "manifest", ""},
 		{"from a top folder", "node", "internal/command/client", ""},
-		{"up", "internal/edits/repair", "internal/rollout/planner", "in a higher room"},
+		{"up", "syncer/repair", "internal/rollout/planner", "in a higher room"},
 		{"no room", "internal/helpers", "manifest", "in no room"},
 	}
 	for _, tt := range tests {

@@ -16,14 +16,14 @@ import (
 var sentenceReaders = []string{
 	"internal/members/oldernode/sentences.go",
 	// The codecs of texts in released formats: notes, saved copies, revisions and the lines of a push.
-	"internal/edits/repair/reason.go", "internal/edits/repair/copies.go", "internal/edits/product/versions.go", "fallback/target/vanished.go",
+	"syncer/repair/reason.go", "syncer/repair/copies.go", "syncer/product/versions.go", "fallback/target/vanished.go",
 	"internal/rollout/takeback/messages.go",
 	// These only choose the words of another text.
 	"cmd/gatesync/cli/configset.go",
-	"internal/report/browse/keys.go", "internal/report/diagnosis/breakage.go", "transport/errors.go",
+	"internal/web/browse/keys.go", "internal/report/diagnosis/breakage.go", "transport/errors.go",
 	// These read the words of other programs and libraries, which offer no type.
-	"cmd/gatesync/cli/exit.go", "config/file.go", "doctor/probe/limits.go", "raftstore/hclog.go", "transport/status.go",
-	"internal/kinds/nginx/check.go", "internal/kinds/nginx/find.go", "node/deduphandler.go", "node/release/reads.go",
+	"cmd/gatesync/cli/exit.go", "config/file.go", "internal/report/doctor/probe/limits.go", "raftstore/hclog.go", "transport/status.go",
+	"internal/kinds/nginx/check.go", "internal/kinds/nginx/find.go", "node/deduphandler.go", "internal/rollout/release/reads.go",
 	"internal/kinds/nginx/processes.go", "internal/kinds/wso2/find.go", "internal/kinds/tomcat/log.go",
 	"internal/kinds/webprobe/welcome.go",
 }

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/members/remote"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

@@ -10,9 +10,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/base/remedy"
 	"github.com/gatesync/gatesync/internal/command/checkup"
-	"github.com/gatesync/gatesync/internal/members/remote"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
 )

@@ -13,9 +13,9 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/wait"
 )
 
 func secretFileFlag(cmd *cobra.Command, file *string) {
@@ -76,7 +76,7 @@ func (a *app) offerSecret(ctx context.Context, secret transport.Secret) {
 			a.warnOfSecret(err)
 			return
 		}
-		if wait.For(ctx, daemonPollInterval) != nil {
+		if await.For(ctx, daemonPollInterval) != nil {
 			return
 		}
 	}

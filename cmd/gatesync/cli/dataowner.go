@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
 )
 
 // keepDataOwner calls fn, and gives the node's user what root has created in the data directory meanwhile, also after a failure.

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/checkup"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/report/doctor"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
+	"github.com/gatesync/gatesync/internal/report/doctor"
 	"github.com/gatesync/gatesync/node/status"
 )
 

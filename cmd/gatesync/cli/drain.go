@@ -12,11 +12,10 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/internal/rollout/handover"
-	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 func (a *app) drainCmd() *cobra.Command {
@@ -131,7 +130,7 @@ func awaitSilence(ctx context.Context, c pb.LocalClient) error {
 		if code := status.Code(err); code == codes.FailedPrecondition || code == codes.NotFound { // it has left, if NotFound
 			return nil
 		}
-		if err := wait.For(ctx, 200*time.Millisecond); err != nil {
+		if err := await.For(ctx, 200*time.Millisecond); err != nil {
 			return fmt.Errorf("the daemon has not stopped, or was started again: %w", err)
 		}
 	}

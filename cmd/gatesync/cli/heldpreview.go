@@ -12,14 +12,14 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/command/whichtree"
-	"github.com/gatesync/gatesync/internal/edits/repair"
-	"github.com/gatesync/gatesync/internal/members/remote"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // readCurrentNode is readNode with the cluster's newest state, if the cluster can be reached.

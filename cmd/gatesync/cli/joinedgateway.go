@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/rollout/planner"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -27,7 +27,7 @@ func (a *app) finishJoin(ctx context.Context, cfg config.Config) error {
 	defer cancel()
 	stalled, show := time.AfterFunc(firstLoadTimeout, cancel), a.syncProgress()
 	defer stalled.Stop()
-	for pause := (backoff.Backoff{First: firstLoadInterval, Max: client.ProgressInterval}); wait.For(limited, pause.Next()) == nil; {
+	for pause := (backoff.Backoff{First: firstLoadInterval, Max: client.ProgressInterval}); await.For(limited, pause.Next()) == nil; {
 		now, err := a.daemonStatus(limited)
 		if err == nil && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return !firstLoadEnded(now, t) }) {
 			show()

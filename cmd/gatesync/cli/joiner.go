@@ -12,9 +12,9 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
-	"github.com/gatesync/gatesync/node/datadir"
 )
 
 func (s *secretTrial) putFiles(t *testing.T, files ...string) {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/host/account"
-	"github.com/gatesync/gatesync/internal/members/remote"
 	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"

@@ -9,11 +9,11 @@ import (
 	"google.golang.org/grpc/codes"
 	grpcstatus "google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // reconnectInterval is how often `log --follow` looks for a daemon that has stopped.
@@ -42,7 +42,7 @@ func (s *logStream) run(ctx context.Context) error {
 		}
 		fmt.Fprintln(s.app.Stderr, "the daemon does not answer; waiting for it")
 		for back := false; !back; back = s.app.daemonAnswers(ctx) {
-			if wait.For(ctx, reconnectInterval) != nil {
+			if await.For(ctx, reconnectInterval) != nil {
 				return nil
 			}
 		}

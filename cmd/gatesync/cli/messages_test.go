@@ -13,9 +13,9 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/edits/repair"
-	"github.com/gatesync/gatesync/internal/state/treestate"
+	"github.com/gatesync/gatesync/internal/trees/treestate"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 func TestMessagesFitATerminalAndStayWholeInAPipe(t *testing.T) {

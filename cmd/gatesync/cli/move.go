@@ -14,9 +14,9 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/mounts/relocate"
-	"github.com/gatesync/gatesync/internal/mounts/standby"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/trees/relocate"
+	"github.com/gatesync/gatesync/internal/trees/standby"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

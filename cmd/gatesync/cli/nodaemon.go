@@ -16,18 +16,18 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/api"
+	"github.com/gatesync/gatesync/internal/api/remote"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/pieces"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/datadir/brief"
 	"github.com/gatesync/gatesync/internal/host/fsuser"
-	"github.com/gatesync/gatesync/internal/members/remote"
-	"github.com/gatesync/gatesync/internal/state/brief"
-	"github.com/gatesync/gatesync/internal/state/treestate"
+	"github.com/gatesync/gatesync/internal/trees/treestate"
 	"github.com/gatesync/gatesync/node"
-	"github.com/gatesync/gatesync/node/api"
-	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // lockTimeout is how long a command waits for another one that runs the node.
@@ -120,7 +120,7 @@ func awaitQuorum(ctx context.Context, c pb.LocalClient) error {
 		if err != nil || s.Quorum {
 			return err
 		}
-		if err := wait.For(ctx, 100*time.Millisecond); err != nil {
+		if err := await.For(ctx, 100*time.Millisecond); err != nil {
 			return err
 		}
 	}
@@ -189,7 +189,7 @@ func (a *app) askAcrossRestart(ctx context.Context, repeatable bool, fn nodeFunc
 
 	deadline := time.Now().Add(patience)
 	for mayRestart(err) && time.Now().Before(deadline) {
-		if wait.For(ctx, time.Second) != nil {
+		if await.For(ctx, time.Second) != nil {
 			break
 		}
 		if a.daemonAnswers(ctx) {

@@ -17,11 +17,11 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/config/setting"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/base/setting"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/kinds"
-	"github.com/gatesync/gatesync/internal/mounts/standby"
+	"github.com/gatesync/gatesync/internal/trees/standby"
 	"github.com/gatesync/gatesync/manifest"
 )
 

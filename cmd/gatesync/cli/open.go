@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/report/session"
+	"github.com/gatesync/gatesync/internal/web/session"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/members/remote"
+	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 

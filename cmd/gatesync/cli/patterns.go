@@ -13,14 +13,14 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/command/checkup/fullpath"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/edits/fullpath"
-	"github.com/gatesync/gatesync/internal/edits/rules"
-	"github.com/gatesync/gatesync/internal/members/remote"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // typedPattern returns an ignore pattern without the full path of its tree, and says so if it had that.

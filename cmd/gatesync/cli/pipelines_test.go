@@ -16,9 +16,9 @@ import (
 
 	"github.com/gatesync/gatesync/internal/host/platform"
 	"github.com/gatesync/gatesync/internal/report/notify"
+	"github.com/gatesync/gatesync/internal/testbed/output"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/testkit/output"
 )
 
 // pipelineNode is a daemon in this process, which a test uses through its commands.

@@ -16,8 +16,8 @@ import (
 	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/whichtree"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/datadir"
 )
 
 func (a *app) presetCmd() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/host/platform"
 	"github.com/gatesync/gatesync/internal/host/system"
-	"github.com/gatesync/gatesync/internal/members/linkstate"
+	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
 // defaultDataDir is the data directory of a node that runs as a service.

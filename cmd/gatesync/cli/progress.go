@@ -12,12 +12,12 @@ import (
 
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/node/content"
+	"github.com/gatesync/gatesync/internal/base/work"
+	"github.com/gatesync/gatesync/internal/report/overview"
+	"github.com/gatesync/gatesync/internal/trees"
+	"github.com/gatesync/gatesync/internal/trees/content"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/web/overview"
-	"github.com/gatesync/gatesync/work"
 )
 
 // progress shows how far a command is in each tree, how fast it goes and how long it will

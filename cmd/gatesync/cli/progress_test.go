@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/fallback/target"
-	"github.com/gatesync/gatesync/node/content"
+	"github.com/gatesync/gatesync/internal/base/work"
+	"github.com/gatesync/gatesync/internal/trees/content"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/work"
 )
 
 // terminal returns a terminal, and what was written to it once it is closed.

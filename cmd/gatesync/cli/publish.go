@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/edits/rules"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 func (a *app) publishCmd() *cobra.Command {

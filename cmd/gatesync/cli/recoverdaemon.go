@@ -11,11 +11,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -84,7 +84,7 @@ func (a *app) recoverInDaemon(
 		return done, err
 	}
 	for res := before; err != nil || res.GetOpenedNs() == before.GetOpenedNs(); res, err = daemon.Recover(ctx, &pb.RecoverRequest{}) {
-		if err := wait.For(ctx, daemonRecoveryInterval); err != nil {
+		if err := await.For(ctx, daemonRecoveryInterval); err != nil {
 			return done, fmt.Errorf("the daemon has not finished the recovery; see its log: %w", err)
 		}
 	}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/members/pair"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/node/offline"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/transport/pair"
 )
 
 // This file lets `up` bring back a node that the cluster has removed.
@@ -43,7 +43,7 @@ func (a *app) staysOutside(ctx context.Context) (refused bool) {
 		if refused {
 			timeout = returnTimeout
 		}
-		if time.Since(begun) >= timeout || wait.For(ctx, membershipInterval) != nil {
+		if time.Since(begun) >= timeout || await.For(ctx, membershipInterval) != nil {
 			return refused
 		}
 	}

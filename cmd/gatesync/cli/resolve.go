@@ -14,9 +14,9 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 func (a *app) approveCmd() *cobra.Command {

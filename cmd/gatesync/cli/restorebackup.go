@@ -6,8 +6,8 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/store/records"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/records"
 )
 
 // maxBackupHeader bounds what isBackup reads of a file.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // resyncHeld has the holds about which a resync says more than their number.

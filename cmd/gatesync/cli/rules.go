@@ -12,8 +12,8 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/rules"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 func (a *app) rulesCmd() *cobra.Command {

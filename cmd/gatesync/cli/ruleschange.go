@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/internal/edits/rules"
 	"github.com/gatesync/gatesync/internal/kinds"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 func (a *app) rulesSetCmd() *cobra.Command {
@@ -175,7 +175,7 @@ func retryOvertaken(ctx context.Context, out io.Writer, change func() error) err
 
 		fmt.Fprintf(out, "%v, so this command begins again\n", err)
 		pause := rand.N(time.Duration(try) * 50 * time.Millisecond) // random, so that the commands do not meet again
-		if err := wait.For(ctx, pause); err != nil {
+		if err := await.For(ctx, pause); err != nil {
 			return err
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/command/whichtree"
-	"github.com/gatesync/gatesync/internal/edits/rules"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 func (a *app) rulesInheritCmd() *cobra.Command {

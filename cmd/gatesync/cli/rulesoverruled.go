@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/rules"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // jsonOverruled is an ignore pattern of the cluster that has no effect on some nodes.

@@ -16,7 +16,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/command/whichtree"
-	"github.com/gatesync/gatesync/internal/edits/rules"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 // This file finds the tree of a change of the rules, and corrects patterns that were counted from the current directory.

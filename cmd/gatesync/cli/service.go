@@ -14,11 +14,11 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/host/hookservice"
 	"github.com/gatesync/gatesync/internal/kinds"
-	"github.com/gatesync/gatesync/internal/mounts/relocate"
+	"github.com/gatesync/gatesync/internal/trees/relocate"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // serviceStartTimeout is how long a service may take until its daemon answers.
@@ -201,7 +201,7 @@ func (a *app) awaitDaemon(ctx context.Context) error {
 		if err := systemd.StartFailure(ctx); err != nil {
 			return err
 		}
-		if wait.For(ctx, 200*time.Millisecond) != nil {
+		if await.For(ctx, 200*time.Millisecond) != nil {
 			return errors.New("the service is running but does not answer yet: see `journalctl -u gatesync`")
 		}
 	}

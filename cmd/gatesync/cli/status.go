@@ -19,10 +19,10 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
+	"github.com/gatesync/gatesync/internal/report/overview"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/web/overview"
 )
 
 // watchInterval is the interval of `status --watch`.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/top"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/node/content"
+	"github.com/gatesync/gatesync/internal/base/work"
+	"github.com/gatesync/gatesync/internal/trees/content"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/work"
 )
 
 func TestFoldKeepsWordsAndCommandsWhole(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/state/saved"
+	"github.com/gatesync/gatesync/internal/store/saved"
 )
 
 // listKept lists the conflicts that pushes have saved on a target.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/state/saved"
+	"github.com/gatesync/gatesync/internal/store/saved"
 )
 
 func TestRestoreOfFilesThatTheReleaseHasSaved(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
+	"github.com/gatesync/gatesync/fallback/homemark"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/members/homemark"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"

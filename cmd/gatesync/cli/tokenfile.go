@@ -13,9 +13,9 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/await"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -48,7 +48,7 @@ func (a *app) keepTokenFile(ctx context.Context, file tokenFile) {
 			fmt.Fprintln(a.Stderr, problem)
 		}
 		said = problem
-		if wait.For(ctx, delay) != nil {
+		if await.For(ctx, delay) != nil {
 			return
 		}
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/top"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/report/overview"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/web/overview"
 )
 
 func (a *app) topCmd() *cobra.Command {

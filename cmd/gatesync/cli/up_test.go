@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Three nodes start at once with one and the same list. One makes the cluster, the others
@@ -64,7 +64,7 @@ func TestUp(t *testing.T) {
 				if err == nil {
 					break
 				}
-				if wait.For(ctx, 20*time.Millisecond) != nil {
+				if await.For(ctx, 20*time.Millisecond) != nil {
 					t.Error(err)
 					break
 				}

@@ -17,10 +17,10 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/setting"
+	"github.com/gatesync/gatesync/config/setting"
 	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/kinds"
-	"github.com/gatesync/gatesync/node/datadir"
 )
 
 // followFlags applies the new flags, and decides whether a failure ends the command. An existing node that starts in

@@ -19,11 +19,10 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/rollout/serving"
-	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 func (a *app) waitCmd() *cobra.Command {
@@ -127,7 +126,7 @@ func (a *app) awaitAnswer(ctx context.Context, req *pb.WaitRequest, tree string,
 		if notRunning(err) {
 			return nil, cmp.Or(ended, err)
 		}
-		if ended = err; !mayRestart(err) || timeout > 0 && time.Now().After(end) || wait.For(ctx, 100*time.Millisecond) != nil {
+		if ended = err; !mayRestart(err) || timeout > 0 && time.Now().After(end) || await.For(ctx, 100*time.Millisecond) != nil {
 			return res, err
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/report/why"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/why"
 )
 
 func TestWhyNamesWhatIsMissing(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/command/checkup"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/report/doctor"
 )
 
 // proposeWorkerRole prints the setting that a node needs beside a WSO2 worker.

@@ -5,7 +5,7 @@ import java.util.*;
 import java.util.stream.*;
 import javax.xml.stream.*;
 
-/** Prints internal/base/xmlcheck/charsets.txt. Run it with java -cp '.tools/synapse/lib/*'. */
+/** Prints internal/kinds/xmlcheck/charsets.txt. Run it with java -cp '.tools/synapse/lib/*'. */
 public class Charsets {
     public static void main(String[] args) {
         for (Charset c : Charset.availableCharsets().values()) {

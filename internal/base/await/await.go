@@ -8,14 +8,12 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Poll calls done at an interval, until it returns true or ctx ends.
 func Poll(ctx context.Context, interval time.Duration, done func() bool) error {
 	for !done() {
-		if err := wait.For(ctx, interval); err != nil {
+		if err := For(ctx, interval); err != nil {
 			return err
 		}
 	}
@@ -32,7 +30,7 @@ func PollWithin(ctx context.Context, timeout, interval time.Duration, done func(
 // Success calls try at an interval, until it succeeds or ctx ends. The error wraps the last failure and that of ctx.
 func Success(ctx context.Context, interval time.Duration, try func() error) error {
 	for failure := try(); failure != nil; failure = try() {
-		if err := wait.For(ctx, interval); err != nil {
+		if err := For(ctx, interval); err != nil {
 			return fmt.Errorf("%w: %w", failure, err)
 		}
 	}

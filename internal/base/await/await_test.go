@@ -7,13 +7,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/gatesync/gatesync/wait"
 )
 
 func TestChangeSeesAChangeDuringTheTest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var changes wait.Broadcast
+		var changes Broadcast
 		calls := 0
 		err := Change(t.Context(), changes.Next, func() bool {
 			changes.Send()

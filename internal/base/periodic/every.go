@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 )
 
 // Rest is the shortest interval of a loop on a node at rest. Members exchange their states that often, so the process wakes anyway.

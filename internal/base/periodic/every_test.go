@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 )
 
 func TestEveryRunsAtOnceAndReportsProgress(t *testing.T) {

@@ -8,16 +8,16 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/doctor"
-	"github.com/gatesync/gatesync/doctor/probe"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/host/fsuser"
 	"github.com/gatesync/gatesync/internal/host/hookservice"
 	"github.com/gatesync/gatesync/internal/host/platform"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/report/doctor"
+	"github.com/gatesync/gatesync/internal/report/doctor/probe"
 	"github.com/gatesync/gatesync/node/status"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/fullpath"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/command/checkup/fullpath"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/report/doctor"
 )
 
 // fullPathPatterns warns of the ignore patterns that begin with the directory of their tree.

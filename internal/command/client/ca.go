@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // replaceCATimeout bounds how long `remove --untrusted` waits for the members that
@@ -88,7 +88,7 @@ func (c Client) AwaitCA(ctx context.Context, timeout time.Duration) error {
 				strings.Join(now.Dead, ", ") +
 				", which is offline: start its daemon, or run `gatesync rotate-ca --finish` (it must then rejoin with `gatesync join … --again`)")
 		}
-		_ = wait.For(ctx, 200*time.Millisecond) // the next round reports the end of ctx
+		_ = await.For(ctx, 200*time.Millisecond) // the next round reports the end of ctx
 	}
 }
 

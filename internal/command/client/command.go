@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/deploy"
 	"github.com/gatesync/gatesync/internal/host/platform"
 	"github.com/gatesync/gatesync/internal/host/system"
+	"github.com/gatesync/gatesync/syncer/deploy"
 )
 
 // Command is the program of a deployment or a lock. It runs in the process group of this process, so that it

@@ -13,11 +13,11 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/deploy"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/deploy"
 )
 
 // CommitOptions say who commits an edit and why, and which nodes to wait for.

@@ -13,14 +13,13 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/deploy"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/deploy"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // DeployOptions say which deployment is meant, and how it is committed.
@@ -201,7 +200,7 @@ func (c Client) awaitDaemon(ctx context.Context) error {
 	if err != nil && ctx.Err() == nil {
 		c.Notice("waiting for the daemon, which does not answer")
 	}
-	for giveUp := time.Now().Add(restartTimeout); err != nil && time.Now().Before(giveUp) && wait.For(ctx, 250*time.Millisecond) == nil; {
+	for giveUp := time.Now().Add(restartTimeout); err != nil && time.Now().Before(giveUp) && await.For(ctx, 250*time.Millisecond) == nil; {
 		_, err = Status(ctx, c)
 	}
 	return err

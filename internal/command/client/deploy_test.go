@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 var errPutBack = errors.New("the tree was put back")
@@ -44,7 +44,7 @@ func (d refusingDaemon) CommitDeployment(
 	}
 	err := os.Remove(d.lock.Name())
 	for err == nil && locked() {
-		err = wait.For(ctx, superviseInterval)
+		err = await.For(ctx, superviseInterval)
 	}
 	return nil, cmp.Or(err, errPutBack)
 }

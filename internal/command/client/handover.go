@@ -13,7 +13,6 @@ import (
 	"github.com/gatesync/gatesync/internal/rollout/handover"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // turnInterval is how often a command looks whose turn it is.
@@ -40,7 +39,7 @@ func (w *turnWatch) follow(ctx context.Context) {
 		if err == nil && !w.note(s) && w.rollsOutAfter(s, 0) {
 			return
 		}
-		if wait.For(ctx, turnInterval) != nil {
+		if await.For(ctx, turnInterval) != nil {
 			return
 		}
 	}

@@ -9,10 +9,10 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/history"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // HeldChanges returns the changes that holder holds at a location, and a client that can compare them.

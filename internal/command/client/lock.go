@@ -13,13 +13,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/deploy"
-	"github.com/gatesync/gatesync/internal/members/lease"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/raftstore/lease"
+	"github.com/gatesync/gatesync/syncer/deploy"
 )
 
 // LockOptions say which lock a command needs.
@@ -171,7 +171,7 @@ func (l *locker) take(ctx context.Context, o LockOptions) error {
 		case late:
 			return fmt.Errorf("the command did not run, because %s still holds the lock after %s", text.Name(state.GetNode()), o.Timeout)
 		}
-		if err := wait.For(ctx, pause.Next()); err != nil {
+		if err := await.For(ctx, pause.Next()); err != nil {
 			return err
 		}
 	}
@@ -179,7 +179,7 @@ func (l *locker) take(ctx context.Context, o LockOptions) error {
 
 // renew keeps the lock until ctx ends or the lease has run out.
 func (l *locker) renew(ctx context.Context) {
-	for wait.For(ctx, lease.RenewInterval) == nil && l.mustStop() == "" {
+	for await.For(ctx, lease.RenewInterval) == nil && l.mustStop() == "" {
 		_, _ = l.send(ctx, pb.PutLock_RENEW) // mustStop reports failures that last
 	}
 }
@@ -201,7 +201,7 @@ func (l *locker) sync(ctx context.Context, begun int64) (*pb.WaitResponse, error
 		if why := l.mustStop(); err != nil && why != "" {
 			return nil, errors.New(why)
 		}
-		if err == nil || time.Now().After(end) || wait.For(ctx, time.Second) != nil {
+		if err == nil || time.Now().After(end) || await.For(ctx, time.Second) != nil {
 			return res, err
 		}
 	}

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // LogQuery selects revisions.
@@ -134,7 +134,7 @@ func (f *Follower) Follow(ctx context.Context, c Client, fn func(LogEntry) error
 		case !f.Resume:
 			err = f.begin(ctx, c, newest, fn)
 		case newest <= after:
-			err = wait.For(ctx, followInterval)
+			err = await.For(ctx, followInterval)
 		default:
 			err = f.next(ctx, c, min(newest, after+maxFollowBatch), fn)
 		}

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // lostError returns an error if edits for which the command vouches are lost.

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/deletions"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
 )
 
 // checkMirrors refuses a publish with --delete that names no directory, or one without files.

@@ -10,13 +10,13 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // A publish makes no change for a file that the cluster has already. An older edit of that file may still wait on this node
@@ -62,7 +62,7 @@ func (c Client) awaitEditsOf(ctx context.Context, tree string, timeout time.Dura
 			return err
 		}
 
-		if err := wait.For(ctx, time.Second); err != nil {
+		if err := await.For(ctx, time.Second); err != nil {
 			return err
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // PublishOptions say where files come from and where in a tree they go.

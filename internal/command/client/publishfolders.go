@@ -8,8 +8,8 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/internal/report/why"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/why"
 )
 
 // refuseUnpackedFolder fails if --remove names a folder that each node keeps to itself, because it belongs to a WAR.

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/internal/report/why"
 	"github.com/gatesync/gatesync/internal/rollout/serving"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Replication describes which nodes have a revision.
@@ -66,7 +66,7 @@ func (c Client) AwaitNodes(ctx context.Context, tree string, rev manifest.Revisi
 			}
 			return Replication{Nodes: states, Why: res.GetWhy(), Held: res.GetHeld(), answer: res}, nil
 		}
-		if err := wait.For(ctx, time.Second); err != nil { // they may return
+		if err := await.For(ctx, time.Second); err != nil { // they may return
 			return Replication{}, err
 		}
 	}

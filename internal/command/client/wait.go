@@ -12,13 +12,13 @@ import (
 
 	gproto "google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // waitReportInterval is how often Client.Waiting is called.
@@ -180,7 +180,7 @@ func (c Client) reportWaiting(ctx context.Context, req *pb.WaitRequest, isOfRoll
 		defer c.Syncing()
 		isForAllFiles := req.GetOwnGateway() && !req.GetOnlyTree()
 		var told []string
-		for reported := time.Now(); wait.For(reporting, ProgressInterval) == nil; {
+		for reported := time.Now(); await.For(reporting, ProgressInterval) == nil; {
 			s, err := Status(reporting, c)
 			if isForAllFiles {
 				told = c.tellWaysBack(reporting, s, told)

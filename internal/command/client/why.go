@@ -11,8 +11,8 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/whichtree"
+	"github.com/gatesync/gatesync/internal/report/why"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

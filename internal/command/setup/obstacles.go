@@ -13,10 +13,10 @@ import (
 	"github.com/gatesync/gatesync/internal/host/fsuser"
 	"github.com/gatesync/gatesync/internal/host/mounttable"
 	"github.com/gatesync/gatesync/internal/host/system"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds"
-	"github.com/gatesync/gatesync/internal/mounts/hazard"
 	"github.com/gatesync/gatesync/internal/rollout/turn"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/trees/hazard"
 )
 
 // ErrObstacle means that a gateway would not come back from a switch to its standby copies.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/edits/product"
+	"github.com/gatesync/gatesync/syncer/product"
 )
 
 // Repoint returns the keys and values that take a node's trees from another directory of the plan's product to this one.

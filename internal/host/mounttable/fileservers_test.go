@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/base/realpath"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // A link inside the mount shows whether Resolve has looked there, which would hang with the file server.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/realpath"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // The ways to the kernel's table, which tests replace.

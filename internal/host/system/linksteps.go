@@ -8,7 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/host/mounttable"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // Unlinked is a tree whose path must become a link before a node can switch it.

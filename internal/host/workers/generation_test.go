@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/host/workers"
-	"github.com/gatesync/gatesync/testkit/poll"
+	"github.com/gatesync/gatesync/internal/testbed/poll"
 )
 
 func TestACrashOfTheOnlyWorkerIsNoReload(t *testing.T) {

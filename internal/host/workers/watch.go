@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -46,7 +46,7 @@ func Begin(ctx context.Context, m Master) *Watch {
 	w.kind = m.Kinds.masterKind(w.master)
 	// A master may lose a signal that arrives while it starts or reloads. The workers of an earlier reload must count as old.
 	for end := time.Now().Add(readyTimeout); !w.ready() && time.Now().Before(end); {
-		if wait.For(ctx, pollInterval) != nil {
+		if await.For(ctx, pollInterval) != nil {
 			return nil
 		}
 	}
@@ -67,7 +67,7 @@ func (w *Watch) AwaitEarlierReload(ctx context.Context, timeout time.Duration) {
 	}
 
 	for end := time.Now().Add(timeout); w.losesSignal() && time.Now().Before(end); {
-		if wait.For(ctx, pollInterval) != nil {
+		if await.For(ctx, pollInterval) != nil {
 			return
 		}
 	}
@@ -124,7 +124,7 @@ func (w *Watch) Await(ctx context.Context, timeout time.Duration) (certain bool,
 				"see its log; a port may be in use, or the change may need a restart",
 				w.master.name, w.master.pid, timeout)
 		}
-		if err := wait.For(ctx, max(pollInterval, time.Since(begun)/100)); err != nil {
+		if err := await.For(ctx, max(pollInterval, time.Since(begun)/100)); err != nil {
 			return false, err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/host/workers"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
-	"github.com/gatesync/gatesync/testkit/poll"
+	"github.com/gatesync/gatesync/internal/testbed/poll"
 )
 
 // installed returns the path of a gateway's program.

@@ -4,9 +4,9 @@ import (
 	"io"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // ClaimTime is how long another node of a shared directory needs to read its gateway's log, and to tell this one.

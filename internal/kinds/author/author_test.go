@@ -6,9 +6,9 @@ import (
 	"io/fs"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // fixedLog gives the same answers about any file.

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/xmlmeaning"
 )
 

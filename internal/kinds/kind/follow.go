@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/host/platform"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // Followed is a tree of a Polling gateway, as an artifact.Follower needs it.

@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // This file reads the WARs and the folders of an appBase, and removes a folder that Tomcat has left behind.

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/host/system"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 func write(t *testing.T, path, content string) {

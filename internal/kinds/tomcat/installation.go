@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
 	"github.com/gatesync/gatesync/internal/host/system"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 	"github.com/gatesync/gatesync/manifest"
 )
 

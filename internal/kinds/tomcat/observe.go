@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // This file makes the observations for the verdict about each WAR, and removes the folders of retired ones.

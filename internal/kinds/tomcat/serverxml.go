@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
 	"github.com/gatesync/gatesync/internal/kinds/webprobe"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 )
 
 // virtualHost is a Host of server.xml.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 )
 
 // This file reads in a WAR and in Tomcat's settings how Tomcat treats the application.

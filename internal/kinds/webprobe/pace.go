@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 const (
@@ -48,7 +48,7 @@ func (p *pacer) askAll(ctx context.Context, routes []Route, end time.Time) []ans
 	for _, host := range hosts {
 		requests.Go(func() error {
 			for n, i := range byHost[host] {
-				if time.Now().After(end) || n > 0 && wait.For(ctx, requestGap) != nil {
+				if time.Now().After(end) || n > 0 && await.For(ctx, requestGap) != nil {
 					break
 				}
 				answers[i] = p.ask(ctx, routes[i])
@@ -89,7 +89,7 @@ func (r Route) tries(took time.Duration) int {
 }
 
 func (p *pacer) askOnce(ctx context.Context, r Route) answer {
-	if r.Limit != nil && wait.For(ctx, p.reserve(r.Limit.Gap)) != nil {
+	if r.Limit != nil && await.For(ctx, p.reserve(r.Limit.Gap)) != nil {
 		return answer{}
 	}
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // round asks some sites, compares the failing ones with other gateways, and gives each its standing.
@@ -20,7 +20,7 @@ func (p *Prober) round(ctx context.Context, at Moment, choose func(*sites) []*si
 	routes := p.sites.requestsFor(chosen, decides && !at.Released)
 	pause := min(p.sites.checkTime(), p.limit)
 	p.mu.Unlock()
-	if decides && !at.Released && pause > 0 && wait.For(ctx, pause) != nil {
+	if decides && !at.Released && pause > 0 && await.For(ctx, pause) != nil {
 		return
 	}
 
@@ -156,7 +156,7 @@ func (r *round) repeat(ctx context.Context, failing []*siteState, opinions map[*
 	})
 	routes := r.sites.requestsFor(suspects, false)
 	r.mu.Unlock()
-	if len(suspects) == 0 || wait.For(ctx, repeatPause) != nil {
+	if len(suspects) == 0 || await.For(ctx, repeatPause) != nil {
 		return
 	}
 

@@ -17,12 +17,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/deployer"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/provides"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // This file reads the artifacts of a tree, and gives one a new modification time.

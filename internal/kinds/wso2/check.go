@@ -13,11 +13,11 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/deployer"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/provides"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/xmlmeaning"
 )

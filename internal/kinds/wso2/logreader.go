@@ -5,9 +5,9 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/logtail"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/deployer"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/carbon"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 	"github.com/gatesync/gatesync/manifest"
 )
 

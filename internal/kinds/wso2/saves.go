@@ -12,13 +12,13 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/remedy"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/kinds/author"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/deployer"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/provides"
 	"github.com/gatesync/gatesync/internal/kinds/wso2/publisher"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // This file decides when the files of a failed save are put back, and what people are told about it.

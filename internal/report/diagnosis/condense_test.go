@@ -7,7 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
-	"github.com/gatesync/gatesync/node/release"
+	"github.com/gatesync/gatesync/internal/rollout/release"
 	"github.com/gatesync/gatesync/node/status"
 )
 

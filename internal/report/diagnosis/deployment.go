@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/edits/deploy"
+	"github.com/gatesync/gatesync/syncer/deploy"
 )
 
 // deploying returns the finding about a tree that has a deployment.

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/gatesync/gatesync/node/content"
-	"github.com/gatesync/gatesync/node/release"
+	"github.com/gatesync/gatesync/internal/rollout/release"
+	"github.com/gatesync/gatesync/internal/trees/content"
 	"github.com/gatesync/gatesync/node/status"
 )
 

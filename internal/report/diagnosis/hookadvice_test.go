@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
-	"github.com/gatesync/gatesync/node/release"
+	"github.com/gatesync/gatesync/internal/rollout/release"
 	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 func TestFailedHookAdvisesRetryOnlyWithoutAKnownCause(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/internal/members/peers"
 	"github.com/gatesync/gatesync/node/status"
 )
 

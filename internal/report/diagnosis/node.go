@@ -11,8 +11,8 @@ import (
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/members/minversion"
 	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/transport/minversion"
 )
 
 // node judges this node's place in the cluster.

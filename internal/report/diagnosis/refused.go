@@ -6,8 +6,8 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/repair"
 	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // heldEdits describes the local edits that the check has refused, and those that wait for this gateway or for another file.

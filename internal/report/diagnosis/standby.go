@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/edits/operation"
 	"github.com/gatesync/gatesync/internal/rollout/turn"
 	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/syncer/operation"
 )
 
 // Standby says in one line what the standby copy of a tree does. It returns "" for a tree without one.

@@ -7,9 +7,8 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/pulse"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -46,7 +45,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	context.AfterFunc(ctx, func() { time.AfterFunc(stopTimeout, cancel) })
-	changed := wait.NewSignal()
+	changed := await.NewSignal()
 	defer periodic.InBackground(work, func(ctx context.Context) { n.keepSaved(ctx, changed) })()
 	s := sender{Notifier: n}
 	for {
@@ -54,14 +53,14 @@ func (n *Notifier) Run(ctx context.Context) error {
 		interval := min(settings.After/3, maxPollInterval)
 		s.round(work, settings, interval)
 		changed.Send()
-		if wait.For(ctx, interval) != nil {
+		if await.For(ctx, interval) != nil {
 			return nil
 		}
 	}
 }
 
 // keepSaved saves the ledger beside the rounds, so that a disk that hangs does not stop them.
-func (n *Notifier) keepSaved(ctx context.Context, changed wait.Signal) {
+func (n *Notifier) keepSaved(ctx context.Context, changed await.Signal) {
 	for ctx.Err() == nil {
 		await.Next(ctx, changed, nil)
 		n.save()

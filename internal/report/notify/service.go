@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/internal/members/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/rollout/planner"
-	"github.com/gatesync/gatesync/node/release"
+	"github.com/gatesync/gatesync/internal/rollout/release"
 	"github.com/gatesync/gatesync/node/status"
 )
 

@@ -2,9 +2,9 @@ package handover
 
 import (
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/members/lease"
 	"github.com/gatesync/gatesync/internal/rollout/turn"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/lease"
 )
 
 // holder is the same for all leaders, so that each can renew the lock of the one before.

@@ -2,8 +2,8 @@ package planner
 
 import (
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/edits/tempname"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/tempname"
 )
 
 // OnlyChallenges reports whether changes add or remove nothing but ACME challenges, which need no check and no rollout.

@@ -10,6 +10,6 @@
 // the three equal, whatever happened in between. It compares states and reads no events, so a
 // restart or a kill loses nothing. A failure lasts until the same hook succeeds.
 //
-// The package reads no clock, disk or network. Package node/release collects the facts and carries out
+// The package reads no clock, disk or network. Package internal/rollout/release collects the facts and carries out
 // the plan. One goroutine at a time may use a Planner and its trees.
 package planner

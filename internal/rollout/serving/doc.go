@@ -4,5 +4,5 @@
 // and so knows of each stop. Facts.Condition adds the results of the hooks. Commands, rollouts, restarts and status
 // read that result from the reports of the nodes, with Of.
 //
-// The package is pure. Package node/release takes the looks.
+// The package is pure. Package internal/rollout/release takes the looks.
 package serving

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/edits/deletions"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
 )
 
 // StandIns returns the files of some commits that have replaced an earlier file, under its name or another one.

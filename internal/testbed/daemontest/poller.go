@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const firstInterval = 5 * time.Millisecond
@@ -32,7 +32,7 @@ func (p Poller) Poll(ctx context.Context, timeout time.Duration, check func() er
 		if err == nil {
 			return nil
 		}
-		if ended := wait.For(ctx, max(interval.Next(), time.Duration(p.IdleFactor)*time.Since(start))); ended != nil {
+		if ended := await.For(ctx, max(interval.Next(), time.Duration(p.IdleFactor)*time.Since(start))); ended != nil {
 			return fmt.Errorf("%w (%w)", err, ended)
 		}
 	}

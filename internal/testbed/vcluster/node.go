@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/cli"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -133,7 +133,7 @@ func (n *Node) StartDaemon() {
 		defer manager.Kill()
 		for {
 			code := n.run(manager.Context(), n.Name, n.upCommand()).Code
-			if code == 0 || code == ExitUsage || wait.For(manager.Context(), restartDelay) != nil {
+			if code == 0 || code == ExitUsage || await.For(manager.Context(), restartDelay) != nil {
 				return
 			}
 		}

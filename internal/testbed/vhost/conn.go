@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Go sets these for each TCP connection.
@@ -26,7 +26,7 @@ type conn struct {
 	local  endpoint
 	dialed route
 	peer   *conn
-	wake   wait.Signal // for Read
+	wake   await.Signal // for Read
 
 	unsent        []segment         // they wait for the link
 	inbox         []segment         // they have arrived, or are on their way
@@ -47,7 +47,7 @@ type segment struct {
 }
 
 func newConn(t *Task, local endpoint, dialed route) *conn {
-	c := &conn{w: t.m.w, task: t, local: local, dialed: dialed, wake: wait.NewSignal()}
+	c := &conn{w: t.m.w, task: t, local: local, dialed: dialed, wake: await.NewSignal()}
 	c.w.conns[c] = struct{}{}
 	return c
 }

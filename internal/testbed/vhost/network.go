@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 const (
@@ -180,7 +180,7 @@ func (t *Task) Dial(ctx context.Context, network, address string) (net.Conn, err
 	defer context.AfterFunc(t.ctx, cancel)()
 	for {
 		changed := t.m.w.changed.Next()
-		if to, roundTrip := t.route(e.ip); to != nil && wait.For(ctx, roundTrip) == nil {
+		if to, roundTrip := t.route(e.ip); to != nil && await.For(ctx, roundTrip) == nil {
 			return t.connect(to, e)
 		}
 		select {

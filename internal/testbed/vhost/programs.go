@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // Install makes a function the program of that name, in any directory. It returns its exit code.
@@ -67,7 +67,7 @@ func (j *Job) Sleep(d time.Duration) bool { return j.m.Sleep(j.ctx, d) }
 
 // Sleep takes time, and then waits while the machine is frozen. It returns false if ctx has ended.
 func (m *Machine) Sleep(ctx context.Context, d time.Duration) bool {
-	for err := wait.For(ctx, d); err == nil; err = ctx.Err() {
+	for err := await.For(ctx, d); err == nil; err = ctx.Err() {
 		changed := m.w.changed.Next()
 		if m.Runs() {
 			break

@@ -5908,7 +5908,7 @@ func (x *MoveTreeRequest) GetTimeoutNs() int64 {
 
 type MoveTreeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`       // of `move --json`, which package internal/mounts/relocate defines
+	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`       // of `move --json`, which package internal/trees/relocate defines
 	Failure       string                 `protobuf:"bytes,2,opt,name=failure,proto3" json:"failure,omitempty"` // what went wrong after the switch
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -3923,7 +3923,7 @@ func (x *WhyRequest) GetPath() []byte {
 	return nil
 }
 
-// WhyResponse has the JSON that package node/why defines.
+// WhyResponse has the JSON that package internal/report/why defines.
 type WhyResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`

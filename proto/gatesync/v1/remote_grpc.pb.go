@@ -28,7 +28,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Remote carries calls of the service Local to another member. Package internal/members/remote has the
+// Remote carries calls of the service Local to another member. Package internal/api/remote has the
 // list of the calls that a member accepts. The local socket offers only Call.
 type RemoteClient interface {
 	// Call fails with FAILED_PRECONDITION if the call has certainly not begun on its node. After any
@@ -104,7 +104,7 @@ type Remote_AnswerClient = grpc.BidiStreamingClient[RemoteAnswer, AnswerResponse
 // All implementations must embed UnimplementedRemoteServer
 // for forward compatibility.
 //
-// Remote carries calls of the service Local to another member. Package internal/members/remote has the
+// Remote carries calls of the service Local to another member. Package internal/api/remote has the
 // list of the calls that a member accepts. The local socket offers only Call.
 type RemoteServer interface {
 	// Call fails with FAILED_PRECONDITION if the call has certainly not begun on its node. After any

@@ -19,9 +19,9 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/host/freeport"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/testkit/gen"
 )
 
 // demo is a cluster of real processes of this program.

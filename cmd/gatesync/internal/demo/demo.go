@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/internal/testbed/gen"
 )
 
 // MinFiles is the number of files that the steps need.

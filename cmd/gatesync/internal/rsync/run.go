@@ -15,7 +15,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
-	"github.com/gatesync/gatesync/internal/members/minversion"
+	"github.com/gatesync/gatesync/transport/minversion"
 )
 
 // Environment is what a command needs from its process.

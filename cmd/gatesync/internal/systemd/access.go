@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // accessInterval is how often WatchAccess examines the directories.
@@ -39,7 +39,7 @@ func WatchAccess(ctx context.Context, dirs []string) error {
 			}
 			armed[i] = armed[i] || err == nil && !readOnly || errors.Is(err, fs.ErrNotExist)
 		}
-		if wait.For(ctx, accessInterval) != nil {
+		if await.For(ctx, accessInterval) != nil {
 			return nil
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/base/await"
 )
 
 const (
@@ -60,7 +60,7 @@ func NewNotifier(environ []string) *Notifier {
 // When ctx ends it announces the stop.
 func (n *Notifier) Run(ctx context.Context) {
 	n.report("")
-	for wait.For(ctx, n.interval) == nil {
+	for await.For(ctx, n.interval) == nil {
 		n.report("")
 	}
 	n.send("STOPPING=1\nSTATUS=stopping")

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/host/fsuser"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // placesFile keeps the Places. It belongs to root, so the daemon cannot widen its own access.

@@ -7,7 +7,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/web/overview"
+	"github.com/gatesync/gatesync/internal/report/overview"
 )
 
 // style is the parameter of an escape sequence that colours text. The colours are those of

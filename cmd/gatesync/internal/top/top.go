@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/report/overview"
 	"github.com/gatesync/gatesync/node/local"
-	"github.com/gatesync/gatesync/web/overview"
 )
 
 const (

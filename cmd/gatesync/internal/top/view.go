@@ -7,8 +7,8 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
+	"github.com/gatesync/gatesync/internal/report/overview"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/web/overview"
 )
 
 // maxMembers is how many members top lists. Of more, it lists those that differ.

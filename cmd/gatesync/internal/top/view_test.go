@@ -12,9 +12,9 @@ import (
 	"github.com/mattn/go-runewidth"
 	"pgregory.net/rapid"
 
-	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/report/doctor"
+	"github.com/gatesync/gatesync/internal/report/overview"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/web/overview"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden file")

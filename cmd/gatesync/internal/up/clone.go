@@ -9,7 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/transport"
 )
 

@@ -16,11 +16,11 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/web"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/web"
 )
 
 // memoryFile is the file in the data directory that has the memory of a waiting node.

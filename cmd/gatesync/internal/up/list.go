@@ -12,7 +12,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/host/platform"
-	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/internal/members/peers"
 )
 
 // resolveTimeout bounds the lookup of this machine's full name.

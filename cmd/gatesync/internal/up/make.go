@@ -15,12 +15,12 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/backoff"
-	"github.com/gatesync/gatesync/internal/members/pair"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/transport/pair"
 )
 
 // The time between two attempts grows from the first to the second.
@@ -123,7 +123,7 @@ func (m *maker) run(ctx context.Context) (offline.Made, error) {
 			fmt.Fprintf(m.Progress, "waiting for %s\n", waitsFor)
 		}
 		delay := retry.Next()
-		if err := wait.For(ctx, delay/2+mathrand.N(delay)); err != nil { // at random, so that two candidates do not tie again
+		if err := await.For(ctx, delay/2+mathrand.N(delay)); err != nil { // at random, so that two candidates do not tie again
 			return res, err
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/edits/treelink"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
@@ -27,8 +27,8 @@ import (
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/treelink"
 	"github.com/gatesync/gatesync/transport"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // describeTimeout bounds one question to a member.
@@ -172,7 +172,7 @@ func (l lister) describe(ctx context.Context, tree string, after []byte) (*pb.De
 	req := &pb.DescribeRequest{TokenId: l.token.ID, Secret: l.token.Secret, ListTree: tree, ListAfter: after}
 	for {
 		res, err := l.client.Describe(ctx, req)
-		if status.Code(err) != codes.ResourceExhausted || wait.For(ctx, maxAttemptInterval) != nil { // members limit the rate
+		if status.Code(err) != codes.ResourceExhausted || await.For(ctx, maxAttemptInterval) != nil { // members limit the rate
 			return res, err
 		}
 	}

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/config/setting"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/base/setting"
 	"github.com/gatesync/gatesync/internal/command/setup"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
 )
 
 // Request is what the flags of a command ask of a node.

@@ -7,8 +7,8 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
-	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 )
 

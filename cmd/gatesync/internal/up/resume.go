@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 )
 
 // values are the simple settings of a file, by their full names.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/base/xmlcheck"
+	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 )
 
 // This file reads one XML document.

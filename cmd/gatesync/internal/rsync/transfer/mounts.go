@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/host/mounttable"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // mountPointOf returns where the file system of a real path is mounted, or "" if that is unknown.

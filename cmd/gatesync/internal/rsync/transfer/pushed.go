@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/realpath"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 // inheritPushes takes over the records of pushes, as older releases made them for the same command line. Those belong

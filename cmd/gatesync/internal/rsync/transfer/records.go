@@ -16,9 +16,9 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/host/oldkernel"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // OverlapTimeout is how long a run waits for another one at the same destination, unless --timeout is given.
@@ -89,7 +89,7 @@ func (s session) openDataDir(destination string) (d dataDir, err error) {
 		return dataDir{}, nil // as on a full disk
 	}
 	for began := time.Now(); err == nil && errors.Is(unix.Flock(fd(d.lock), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK); {
-		err = wait.For(s.peer.ctx, 50*time.Millisecond)
+		err = await.For(s.peer.ctx, 50*time.Millisecond)
 		if time.Since(began) > cmp.Or(s.Timeout, OverlapTimeout) {
 			err = Errorf(ExitTimeout, "another copy to %s is running; try again when it has ended", destination)
 		}

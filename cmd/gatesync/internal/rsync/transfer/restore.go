@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/state/saved"
+	"github.com/gatesync/gatesync/internal/store/saved"
 )
 
 // Restore copies saved files back, the oldest first. What has taken their place is saved in turn.

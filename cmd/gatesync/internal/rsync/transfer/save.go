@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/internal/state/saved"
+	"github.com/gatesync/gatesync/internal/store/saved"
 )
 
 // savings counts what a run has saved in one data directory.

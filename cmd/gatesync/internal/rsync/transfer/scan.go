@@ -16,7 +16,7 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/filter"
 	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // MaxList is the largest file of names or rules.

@@ -14,12 +14,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/fallback/delta"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/realpath"
-	"github.com/gatesync/gatesync/internal/edits/openfile"
-	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/syncer/openfile"
 )
 
 // ask is what the receiver needs of the files that it has named.
@@ -179,7 +179,7 @@ func (x *sender) awaitWriter(f *os.File, closed bool) (st unix.Stat_t, err error
 		if !open || openfile.IsCompleteSource(f.Name(), fd(f), f, st.Size, time.Unix(st.Ctim.Unix())) {
 			return st, nil
 		}
-		if x.waited >= writerTimeout || wait.For(x.peer.ctx, pause) != nil {
+		if x.waited >= writerTimeout || await.For(x.peer.ctx, pause) != nil {
 			return st, fmt.Errorf("%w; copy it when it is closed, or exclude it", vfs.ErrWriter)
 		}
 	}

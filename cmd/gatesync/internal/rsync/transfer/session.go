@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/gatesync/gatesync/internal/members/minversion"
+	"github.com/gatesync/gatesync/transport/minversion"
 )
 
 // The other host greets with one of these, after whatever its login shell prints.

@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/fallback/delta"
 	"github.com/gatesync/gatesync/internal/host/oldkernel"
-	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 )
 
 // minDelta is the size below which a delta saves too little.

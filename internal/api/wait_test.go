@@ -1,0 +1,211 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/members/peers"
+	"github.com/gatesync/gatesync/internal/trees"
+	"github.com/gatesync/gatesync/internal/trees/content"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// memberLog is a log with members and without a quorum.
+type memberLog struct {
+	localLog
+	members []cluster.Member
+}
+
+func (l memberLog) Members() []cluster.Member             { return l.members }
+func (memberLog) Quorum() bool                            { return false }
+func (memberLog) Revision() manifest.Revision             { return 7 }
+func (memberLog) Barrier(context.Context) error           { return errors.New("nobody asks without a quorum") }
+func (memberLog) Locks() []*pb.Lock                       { return nil }
+func (memberLog) TakenBack(string) (manifest.Commit, int) { return manifest.Commit{}, 0 }
+func (memberLog) TookBack(string, manifest.Revision) bool { return false }
+
+func peersOf(members ...cluster.Member) *peers.Heartbeats {
+	return peers.New(peers.Config{Self: "n-1", Members: func() []cluster.Member { return members }})
+}
+
+// The answer lists silent members by name, in whatever order the others reply. A silent member gets
+// some seconds, because it may have just started.
+func TestWaitNamesMembersInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := []cluster.Member{{ID: "n-5", Name: "gw3"}, {ID: "n-7", Name: "gw1"}, {ID: "n-6", Name: "gw2"}, {ID: "n-8", Name: "gw4"}}
+		s := &localService{cfg: LocalConfig{Self: "n-1", Log: memberLog{members: all}, Peers: peersOf(all...)}}
+		begun := time.Now()
+		time.AfterFunc(answerTimeout/2, func() {
+			held := []*pb.TreeState{{Name: "server", Unfit: true, Held: 1, RootLost: true}}
+			if err := s.cfg.Peers.Hear("n-8", &pb.NodeState{Id: "n-8", Trees: held}, nil); err != nil {
+				t.Error(err)
+			}
+		})
+		answers, err := s.waitMembers(t.Context(), 7, &pb.WaitRequest{Only: []string{"gw1", "gw2", "gw3", "gw4"}})
+		if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetDead(), []string{"gw1", "gw2", "gw3"}) ||
+			time.Since(begun) != answerTimeout {
+			t.Errorf("%q after %s, %v", res.GetDead(), time.Since(begun), err)
+		}
+	})
+}
+
+// events is a stream that records what is sent.
+type events struct {
+	grpc.ServerStreamingServer[pb.VerifyEvent]
+	ctx context.Context
+	all []*pb.VerifyEvent
+}
+
+func (e *events) Context() context.Context      { return e.ctx }
+func (e *events) Send(ev *pb.VerifyEvent) error { e.all = append(e.all, ev); return nil }
+func (e *events) summary() *pb.Summary          { return e.all[len(e.all)-1].GetSummary() }
+
+// Without a quorum, verify does not wait. It compares with the revision that the node knows, and
+// says so. If the node has not read its log since the start, verify fails.
+func TestVerifyWithoutAQuorum(t *testing.T) {
+	read := false
+	s := &localService{cfg: LocalConfig{Log: memberLog{}, Peers: peersOf(), Trees: &trees.Set{}, KnowsCommitted: func() bool { return read }}}
+	out := &events{ctx: t.Context()}
+	if err := s.Verify(&pb.VerifyRequest{}, out); !errors.Is(err, cluster.ErrNoQuorum) || len(out.all) != 0 {
+		t.Errorf("nothing is known: %v, %d events", err, len(out.all))
+	}
+	blobs, err := content.OpenBlobs(datadir.Dir(t.TempDir()), config.Default(), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer blobs.Close()
+	read, s.cfg.Blobs = true, &content.Store{Store: blobs}
+	if err := s.Verify(&pb.VerifyRequest{}, out); err != nil || !out.summary().GetPast() || out.summary().GetRevision() != 7 {
+		t.Errorf("%v, %v", out.all, err)
+	}
+}
+
+// The answer to `wait` names the content that a member lacks.
+func TestWaitNamesContentThatNobodyHas(t *testing.T) {
+	late := &memberAnswer{member: cluster.Member{Name: "gw1"}, err: context.DeadlineExceeded, lacks: []string{"blob 12 of server: a.xml"}}
+	if why := waitResponse(7, []*memberAnswer{late}, nil).GetWhy(); len(why) != 1 ||
+		!strings.Contains(why[0], "gw1 lacks blob 12 of server: a.xml") {
+		t.Errorf("wait says %q", why)
+	}
+}
+
+// fixedDialer returns the same connection for each member.
+type fixedDialer struct{ conn *grpc.ClientConn }
+
+// newExpiringDialer returns a connection whose calls give up just before their caller does.
+func newExpiringDialer(t *testing.T) fixedDialer {
+	ends := func(ctx context.Context, _ string, _, _ any, _ *grpc.ClientConn, _ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
+		end, _ := ctx.Deadline()
+		time.Sleep(time.Until(end) - 20*time.Millisecond)
+		return status.FromContextError(context.DeadlineExceeded).Err()
+	}
+	conn, err := grpc.NewClient("passthrough:gw2", grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithUnaryInterceptor(ends))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	return fixedDialer{conn}
+}
+
+func (o fixedDialer) Dial(context.Context, cluster.NodeID) (*grpc.ClientConn, error) {
+	return o.conn, nil
+}
+
+type quorumLog struct{ memberLog }
+
+func (quorumLog) Quorum() bool { return true }
+
+// A member that answers and lacks the revision is late. It must not count as silent, because `wait`
+// succeeds without silent members.
+func TestWaitTellsLateMembersFromSilentOnes(t *testing.T) {
+	late := cluster.Member{ID: "n-2", Name: "gw2"}
+	s := &localService{cfg: LocalConfig{
+		Self: "n-1", Log: quorumLog{memberLog{members: []cluster.Member{late}}}, Peers: peersOf(late), Dial: newExpiringDialer(t),
+		Trees: &trees.Set{}, Lacking: func() []string { return nil },
+	}}
+	if err := s.cfg.Peers.Hear("n-2", &pb.NodeState{Id: "n-2"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	answers, err := s.waitMembers(ctx, 7, &pb.WaitRequest{Only: []string{"gw2"}})
+	if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetLate(), []string{"gw2"}) {
+		t.Errorf("%v, %v", res, err)
+	}
+}
+
+// A member has applied a revision only if no guard keeps it from the disk or from the gateway.
+func TestWaitCountsWhatTheGatewayRuns(t *testing.T) {
+	for name, c := range map[string]struct {
+		gateway *pb.GatewayState
+		applied bool
+	}{
+		"an older version":           {nil, true},
+		"loaded":                     {&pb.GatewayState{Placed: 7, Loaded: 7, Healthy: 7}, true},
+		"apply waits":                {&pb.GatewayState{Placed: 7, Loaded: 6, Waits: "a typo"}, false},
+		"apply of a later one waits": {&pb.GatewayState{Placed: 8, Loaded: 7, Healthy: 7, Waits: "a typo"}, true},
+		"its path is held":           {&pb.GatewayState{Placed: 7, Loaded: 7, Healthy: 7, Held: 7}, false},
+	} {
+		a := &memberAnswer{member: cluster.Member{Name: "gw2"}, trees: []*pb.TreeState{{Name: "server", Gateway: c.gateway}}}
+		res := waitResponse(7, []*memberAnswer{a}, nil)
+		if (len(res.GetApplied()) == 1) != c.applied || (len(res.GetHeld()) == 0) != c.applied || len(res.GetLate()) > 0 {
+			t.Errorf("%s: %v", name, res)
+		}
+	}
+}
+
+// An obstacle ends a wait only if it lasts for its patience without a break.
+func TestObstacleEndsAWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun := time.Now()
+		find := func(context.Context) *pb.Obstacle {
+			if time.Since(begun) == 2*time.Second {
+				return nil
+			}
+			return &pb.Obstacle{Why: "it is on hold", PatienceNs: int64(3 * time.Second)}
+		}
+		err := untilObstacle(t.Context(), find, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
+		if took := time.Since(begun); !isObstacle(err) || err.Error() != "it is on hold" || took != 5*time.Second+obstacleInterval {
+			t.Errorf("after %s: %v", took, err)
+		}
+	})
+}
+
+// frozenDialer stands for a machine that neither answers nor refuses.
+type frozenDialer struct{}
+
+func (frozenDialer) Dial(ctx context.Context, _ cluster.NodeID) (*grpc.ClientConn, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestWaitNoticesAMemberThatFreezes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := cluster.Member{ID: "n-2", Name: "gw2"}
+		s := &localService{cfg: LocalConfig{Self: "n-1", Log: memberLog{members: []cluster.Member{m}}, Peers: peersOf(m), Dial: frozenDialer{}}}
+		if err := s.cfg.Peers.Hear(m.ID, &pb.NodeState{Id: "n-2"}, nil); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		begun := time.Now()
+		_, err := s.waitOne(ctx, m.ID, &pb.AppliedRequest{Revision: 7})
+		if took := time.Since(begun); !errors.Is(err, errSilent) || took <= answerTimeout || took > 2*answerTimeout {
+			t.Errorf("%v after %s", err, took)
+		}
+	})
+}

@@ -1,0 +1,144 @@
+package api
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/internal/kinds/artifact/wire"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport/linkstate"
+)
+
+// This file lets a wait without an explicit timeout go on while a transfer or a gateway makes progress.
+
+// withTimeout returns the context of the whole wait.
+func (w *waiter) withTimeout(ctx context.Context) (context.Context, func()) {
+	timeout := time.Duration(w.req.GetTimeoutNs())
+	switch {
+	case timeout <= 0, w.req.GetRolloutOnly():
+		return ctx, func() {}
+	case !linkstate.IsDefaultTimeout(ctx, timeout):
+		return context.WithTimeout(ctx, timeout)
+	}
+
+	tree := w.req.GetTree()
+	loadsEarlierFiles := w.watchPendingFiles(tree)
+	return withIdleTimeout(ctx, timeout+w.cfg.Peers.Links().Slack(), func() bool {
+		rev := manifest.Revision(w.target.Load())
+		isGatewayAtWork := len(w.loaded) > 0 && (loadsEarlierFiles() || w.isLoading(tree, rev) || w.handsOver(tree))
+		return isGatewayAtWork || w.awaitsGateway(tree) || w.isTransferring(rev)
+	})
+}
+
+// watchPendingFiles returns a function that reports whether some file has been pending at each of its calls.
+// A member answers a wait only when its gateway is done with the files that it had then, also those of a later revision.
+func (s *localService) watchPendingFiles(tree string) func() bool {
+	var remaining []string
+	hasBegun := false
+	return func() bool {
+		pending := s.pendingFiles(tree)
+		if !hasBegun {
+			remaining, hasBegun = pending, true
+		}
+		remaining = lists.Filter(remaining, func(path string) bool { return slices.Contains(pending, path) })
+		return len(remaining) > 0
+	}
+}
+
+// pendingFiles returns the paths that some gateway has yet to load, in one tree or ("") in any.
+func (s *localService) pendingFiles(tree string) (paths []string) {
+	for _, it := range s.pendingItems(tree) {
+		if it.Path != "" {
+			paths = lists.AppendNew(paths, it.Path)
+		}
+	}
+	return paths
+}
+
+// pendingItems returns each item that a live gateway has yet to load, with the state of its tree. The tree "" stands for all.
+func (s *localService) pendingItems(tree string) iter.Seq2[*pb.TreeState, artifact.Item] {
+	return func(yield func(*pb.TreeState, artifact.Item) bool) {
+		for t := range s.followedTrees() {
+			if tree != "" && tree != t.GetName() {
+				continue
+			}
+			for _, it := range wire.Decode(t.GetGateway().GetArtifacts()).Items {
+				if it.State == artifact.Pending && !yield(t, it) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// isTransferring reports whether a link is full of which one end may lack a revision. The revision 0 is not committed yet.
+func (w *waiter) isTransferring(rev manifest.Revision) bool {
+	isBehind := func(t *pb.TreeState) bool { return w.concerns(t.GetName()) && t.GetApplied() < uint64(rev) }
+	mayLack := func(id cluster.NodeID) bool {
+		trees := w.treesOf(id)
+		return rev == 0 || len(trees) == 0 || slices.ContainsFunc(trees, isBehind)
+	}
+
+	for id, link := range w.cfg.Peers.Links().All() {
+		if link.Full() && (mayLack(id) || mayLack(w.cfg.Self)) {
+			return true
+		}
+	}
+	return false
+}
+
+// isLoading reports whether a gateway works on the changes up to a revision, in one tree or ("") in any.
+// A file stays pending only while the deployer makes progress, or for a bounded number of polls.
+func (s *localService) isLoading(tree string, rev manifest.Revision) bool {
+	for t, it := range s.pendingItems(tree) {
+		// A later change of the same file hides the revision for which the answer is owed.
+		g := t.GetGateway()
+		owesAnswer := g.GetPlaced() >= uint64(rev) && g.GetHealthy() < uint64(rev) && g.GetFailure() == nil
+		isUpToRevision := it.Revision > 0 && it.Revision <= rev
+		if owesAnswer || isUpToRevision {
+			return true
+		}
+	}
+	return false
+}
+
+// idleContext ends with context.DeadlineExceeded, although it has no fixed deadline.
+type idleContext struct {
+	context.Context
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+func (c *idleContext) Done() <-chan struct{} { return c.done }
+
+func (c *idleContext) Err() error {
+	if await.IsClosed(c.done) {
+		return c.err
+	}
+	return nil
+}
+
+// withIdleTimeout returns a context that ends when active has reported false for some time.
+func withIdleTimeout(parent context.Context, timeout time.Duration, active func() bool) (context.Context, func()) {
+	c := &idleContext{Context: parent, done: make(chan struct{})}
+	return c, periodic.InBackground(parent, func(ctx context.Context) {
+		defer close(c.done)
+		for end := time.Now().Add(timeout); time.Now().Before(end); {
+			if c.err = await.For(ctx, min(time.Second, time.Until(end))); c.err != nil {
+				return
+			}
+			if active() {
+				end = time.Now().Add(timeout)
+			}
+		}
+		c.err = context.DeadlineExceeded
+	})
+}

@@ -1,0 +1,147 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/rollout/handover"
+	"github.com/gatesync/gatesync/internal/rollout/takeback"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/transport/linkstate"
+)
+
+// waitRollouts waits until no rollout has a change up to a revision, in one tree or, with an empty
+// name, in all. It fails if a rollout needs a person (*obstacleError), does not end in time, or takes such
+// a change back (*takenBackError).
+func waitRollouts(ctx context.Context, log localLog, tree string, rev manifest.Revision) error {
+	paused := func(context.Context) *pb.Obstacle {
+		for _, name := range treeNames(log, tree) {
+			r := openRollout(log, name, rev)
+			if o := rolloutObstacle(r); o != nil && !leavesForRelease(log, name, r) {
+				return o
+			}
+		}
+		return nil
+	}
+	return untilObstacle(ctx, paused, func(ctx context.Context) (back error) {
+		var open *manifest.Rollout
+		err := await.Watch(ctx, log.Watch, func() bool {
+			known := log.Revision() >= rev // before the rollout, which begins with its revision
+			open, back = openRollout(log, tree, rev), takenBack(log, tree, rev)
+			return back != nil || known && open == nil
+		})
+		if err != nil && open != nil { // without a rollout this node lacks the revision, so it is late itself
+			return fmt.Errorf("the rollout of revision %d has not ended yet: see `gatesync rollout status`", open.Newest)
+		}
+		return back
+	})
+}
+
+// leavesForRelease reports whether the canary of a wait leaves the balancer to get the newest revision, which may be the correction.
+func leavesForRelease(log localLog, tree string, r *manifest.Rollout) bool {
+	if !takeback.WaitsAtCanary(r) {
+		return false
+	}
+
+	out := handover.LockAmong(log.Locks()).For(tree).GetNodes()
+	return slices.ContainsFunc(out, func(id string) bool { return !r.Reached(id) })
+}
+
+// waitOwnRollouts is waitRollouts for this node's commits since a time.
+func (s *localService) waitOwnRollouts(ctx context.Context, since int64) (err error) {
+	for _, name := range treeNames(s.cfg.Log, "") {
+		view, _ := s.cfg.Log.View(name)
+		if view.Rollout == nil {
+			continue
+		}
+		commits, _ := s.cfg.Log.Since(name, view.Rollout.Base)
+		for _, c := range commits {
+			if err == nil && c.ID.Node == string(s.cfg.Self) && c.Time >= since {
+				err = waitRollouts(ctx, s.cfg.Log, name, c.Revision)
+			}
+		}
+	}
+	return err
+}
+
+// waitRolloutSteps is waitRollouts with a timeout for each step, in addition to the time that the rules demand.
+func (s *localService) waitRolloutSteps(ctx context.Context, req *pb.WaitRequest, rev manifest.Revision) error {
+	tree, timeout := req.GetTree(), time.Duration(req.GetTimeoutNs())
+	last := ""
+	stuck := func(context.Context) *pb.Obstacle {
+		now, patience := "", timeout
+		if r := openRollout(s.cfg.Log, tree, rev); r != nil {
+			now, patience = s.rolloutProgress(tree, r), timeout+r.Rules.HealthFor
+		}
+		isAtWork := func() bool { return s.isLoading(tree, rev) || s.handsOver(tree) || s.awaitsGateway(tree) }
+		if now != last || timeout == 0 || linkstate.IsDefaultTimeout(ctx, timeout) && isAtWork() {
+			last = now
+			return nil
+		}
+		return &pb.Obstacle{Why: "the rollout is stuck: see `gatesync rollout status`", PatienceNs: int64(patience)}
+	}
+	return untilObstacle(ctx, stuck, func(ctx context.Context) error { return cmp.Or(waitRollouts(ctx, s.cfg.Log, tree, rev), ctx.Err()) })
+}
+
+// rolloutProgress returns a value that changes when a rollout reaches a node, or the node's files or hooks advance.
+func (s *localService) rolloutProgress(tree string, r *manifest.Rollout) string {
+	progress := fmt.Append(nil, r.State, r.Nodes, s.stepsOfHandover(tree))
+	for _, n := range r.Nodes {
+		if t := lists.Named(s.treesOf(cluster.NodeID(n.Node)), tree); t != nil {
+			progress = fmt.Append(progress, t.GetApplied() >= uint64(n.UpTo), t.GetHealth().GetBusy())
+		}
+	}
+	return string(progress)
+}
+
+// takenBackError names the commit with which a rollout has taken a change back.
+type takenBackError struct{ by manifest.Commit }
+
+func (e *takenBackError) Error() string {
+	return fmt.Sprintf("the change was taken back on all nodes by revision %d: %s", e.by.Revision, e.by.Message)
+}
+
+// rolloutOutcome converts the result of waitRollouts.
+func rolloutOutcome(err error) *pb.RolloutOutcome {
+	if back, ok := errors.AsType[*takenBackError](err); ok {
+		return &pb.RolloutOutcome{TakenBackBy: uint64(back.by.Revision), Message: back.by.Message}
+	}
+	return &pb.RolloutOutcome{Complete: err == nil}
+}
+
+// openRollout returns a rollout that has a change up to a revision, or nil.
+func openRollout(log localLog, tree string, rev manifest.Revision) *manifest.Rollout {
+	for _, name := range treeNames(log, tree) {
+		if view, _ := log.View(name); view.Rollout != nil && view.Rollout.Base < rev {
+			return view.Rollout
+		}
+	}
+	return nil
+}
+
+// takenBack returns an error if a later revision has taken back a change up to a revision.
+func takenBack(log localLog, tree string, rev manifest.Revision) error {
+	for _, name := range treeNames(log, tree) {
+		commits, _ := log.Since(name, rev)
+		for _, c := range commits {
+			if takeback.TakesBack(c, rev) {
+				return &takenBackError{c}
+			}
+		}
+	}
+	return nil
+}
+
+func treeNames(log interface{ Trees() []machine.TreeInfo }, only string) []string {
+	chosen := lists.Filter(log.Trees(), func(t machine.TreeInfo) bool { return only == "" || t.Name == only })
+	return lists.Map(chosen, func(t machine.TreeInfo) string { return t.Name })
+}

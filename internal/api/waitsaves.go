@@ -1,0 +1,88 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/trees"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// A gateway writes a save some seconds after its line, and only its own node reads that line.
+// So a wait first has the other nodes commit what their gateways have announced.
+
+const (
+	// savesTimeout is longer than a save may wait for its parts.
+	savesTimeout = time.Minute
+	// maxAskedForSaves is the size of a cluster from which a wait asks only the members whose hello tells of a save.
+	maxAskedForSaves = 16
+)
+
+// awaitOthersSaves returns when the other members have committed or undone the saves that their gateways have announced.
+// It ignores a member that does not answer, because the wait itself reports that one.
+func (w *waiter) awaitOthersSaves(ctx context.Context) {
+	if len(w.req.GetOnly()) > 0 {
+		return
+	}
+
+	all := w.cfg.Log.Members()
+	maySave := func(t *pb.TreeState) bool {
+		said := t.GetGateway().GetArtifacts()
+		isAsked := len(all) <= maxAskedForSaves || len(said.GetClaimed()) > 0
+		return said != nil && said.GetSilent() == "" && w.concerns(t.GetName()) && isAsked
+	}
+	others := lists.Filter(all, func(m cluster.Member) bool {
+		return m.ID != w.cfg.Self && w.cfg.Peers.Alive(m.ID) && slices.ContainsFunc(w.treesOf(m.ID), maySave)
+	})
+	if len(others) == 0 {
+		return
+	}
+
+	names := lists.Filter(treeNames(w.cfg.Log, ""), w.concerns)
+	askMembers(ctx, w.localService, others, flushQuestion(&pb.FlushRequest{Trees: names, OnlySaves: true}, savesTimeout))
+}
+
+// decideSaves applies an operator's decision to the saves that wait on this node, and returns the number of their files.
+func decideSaves(ctx context.Context, open []*trees.Tree, d decision) (count int) {
+	for _, t := range current(open) {
+		var files []manifest.Path
+		switch d.verb {
+		case loop.Approve:
+			files = t.Release.ApproveSaves(ctx, d.paths)
+		case loop.Restore:
+			files = t.Release.DismissSaves(ctx, d.paths)
+		default:
+		}
+
+		if len(files) > 0 {
+			t.Syncer.Hint(files...)
+			_ = notice(ctx, []*trees.Tree{t}) // then the decision also covers a guard that holds them next
+		}
+		count += len(files)
+	}
+	return count
+}
+
+// flushSaves waits until the saves that the gateway of some trees has announced are committed, undone or held.
+func flushSaves(ctx context.Context, open []*trees.Tree) (failed error) {
+	for _, t := range open {
+		if t.Release.Deployment() != nil || trees.GateObstacle(t.Release) != nil {
+			continue
+		}
+		if err := t.Release.AwaitSaves(ctx); err != nil {
+			return err
+		}
+
+		if files := t.Release.Artifacts().Saved; len(files) > 0 {
+			t.Syncer.Hint(files...)
+			failed = errors.Join(failed, t.Syncer.WaitPaths(ctx, files, 0, false))
+		}
+	}
+	return failed
+}

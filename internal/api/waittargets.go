@@ -1,0 +1,85 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+const (
+	// targetInterval is the pause between two looks at the states that the pushers report.
+	targetInterval = 100 * time.Millisecond
+	// compareTimeout is the time after which a pusher is asked again.
+	compareTimeout = 10 * time.Minute
+)
+
+// waitTargets waits until each target has a revision, and was compared after that. A target that is down is waited
+// for like any other one, because the caller has asked for targets. The targets that are left when ctx
+// ends are late, and the answer says what is known of the reason.
+func (s *localService) waitTargets(ctx context.Context, rev manifest.Revision, res *pb.WaitResponse) {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	compared := map[[2]string]*atomic.Bool{} // by target and pusher
+	for {
+		var have, late, why []string
+		for _, t := range s.cfg.Targets() {
+			key := [2]string{t.Name, t.PusherID}
+			if compared[key] == nil && t.Revision >= uint64(rev) {
+				done := new(atomic.Bool)
+				compared[key] = done
+				asking.Go(func() { done.Store(s.askToCompare(ctx, t)) })
+			}
+			if done := compared[key]; done != nil && done.Load() {
+				have = append(have, t.Name)
+				continue
+			}
+			state := t.State
+			if state == target.StateCurrent {
+				state = "not compared yet"
+			}
+			late = append(late, t.Name)
+			why = append(why, fmt.Sprintf("target %s is %s: %s", t.Name, state, cmp.Or(t.Error, "`gatesync targets list` shows the progress")))
+		}
+		if len(late) == 0 || await.For(ctx, targetInterval) != nil {
+			res.Targets, res.LateTargets, res.Why = have, late, append(res.Why, why...)
+			return
+		}
+	}
+}
+
+// askToCompare reports whether the pusher has compared a target before ctx ends.
+func (s *localService) askToCompare(ctx context.Context, t status.TargetStatus) bool {
+	req := &pb.CompareTargetRequest{Name: t.Name}
+	q := question[*pb.CompareTargetResponse]{
+		timeout: compareTimeout,
+		self:    func(ctx context.Context) (*pb.CompareTargetResponse, error) { return s.CompareTarget(ctx, req) },
+		routed: func(ctx context.Context, c pb.LocalClient) (*pb.CompareTargetResponse, error) {
+			return c.CompareTarget(ctx, req)
+		},
+	}
+	compared := func() bool {
+		_, err := q.ask(ctx, s, cluster.NodeID(t.PusherID))
+		return err == nil
+	}
+	return await.Poll(ctx, time.Second, compared) == nil
+}
+
+// CompareTarget answers when this node has compared and updated a target to which it pushes.
+func (s *localService) CompareTarget(ctx context.Context, req *pb.CompareTargetRequest) (*pb.CompareTargetResponse, error) {
+	if s.cfg.CompareTarget == nil {
+		return s.UnimplementedLocalServer.CompareTarget(ctx, req)
+	}
+	return &pb.CompareTargetResponse{}, s.cfg.CompareTarget(ctx, req.GetName())
+}

@@ -1,0 +1,102 @@
+package leader
+
+import (
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/internal/kinds/artifact/wire"
+	"github.com/gatesync/gatesync/internal/rollout/handover"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
+)
+
+// This file has what differs in the rollouts of gateways that poll. Their logs judge each file, and a start loads all files.
+
+func isShort(r manifest.Rollout) bool { return rules.StyleOf(r.Rules) == rules.ShortRollout }
+
+// noteArtifacts notes what a gateway that polls has said. stopping is set if its daemon stops in good order.
+func (g *Gateway) noteArtifacts(t *pb.TreeState, r manifest.Rollout, stopping bool) {
+	said := t.GetGateway().GetArtifacts()
+	if said == nil {
+		return
+	}
+
+	g.polls = true
+	g.asksForTurn = t.GetGateway().GetAsksForTurn()
+	g.said = new(wire.Decode(said))
+	items := g.said.Items
+	g.unconfirmed = slices.ContainsFunc(items, func(it artifact.Item) bool {
+		return it.State == artifact.Unconfirmed && it.Revision > max(r.Base, r.Proven)
+	})
+
+	g.brokenByChange = t.GetGateway().GetFailure().GetByChange() && !g.failedBefore
+	isAway := said.GetAbstains() || stopping || g.stopped && g.failedBefore
+	needsRestart := slices.ContainsFunc(items, func(it artifact.Item) bool {
+		return it.Blameless && it.Revision > r.Base && !it.AwaitsDeletion
+	})
+	g.abstains = g.abstains || (isAway || needsRestart) && !g.brokenByChange
+
+	hooksPass := t.GetFailed() == "" && t.GetHealth().GetRefused() == 0
+	if hooksPass && t.GetHealth().GetFailed() != "" {
+		g.refusalText = t.GetHealth().GetFailed()
+	}
+}
+
+// withoutRefusal returns the state of a tree as if its gateway had refused no file, because steerPolling judges those.
+func (g *Gateway) withoutRefusal(t *pb.TreeState, r manifest.Rollout) *pb.TreeState {
+	if g.refusalText == "" || r.Rules.AuthorFirst || r.State != manifest.RolloutRunning {
+		return t
+	}
+	health := &pb.TreeHealth{Busy: t.GetHealth().GetBusy(), Held: t.GetHealth().GetHeld()}
+	return &pb.TreeState{
+		Applied: t.GetApplied(), Held: t.GetHeld(), Unfit: t.GetUnfit(), Hooks: t.GetHooks(), Gateway: t.GetGateway(), Health: health,
+	}
+}
+
+// passesOver reports whether a rollout among gateways that poll goes on without a member.
+func (t *trial) passesOver(r manifest.Rollout, g Gateway) bool {
+	if !t.roster.polls {
+		return false
+	}
+	if hasNoGateway := g.Alive && !g.polls && !g.hooked; hasNoGateway {
+		return true
+	}
+
+	// No operator has asked for the short rollout, so it must not undo a change that one shared directory would have kept.
+	// A declared release is not tried again on the last gateway in the balancer, because it may be what has ended the canary.
+	isCanary := r.UpTo(g.ID) > t.proven(r)
+	leavesNoStandIn := isCanary && t.interrupts() && handover.LacksSecond(t.roster.members)
+	mayBeReplaced := g.Lost && !g.brokenByChange && !leavesNoStandIn
+	return isShort(r) && (mayBeReplaced || g.stopped && !isCanary)
+}
+
+// provesNothing reports whether no canary of a short rollout has confirmed all files. A refusal in the next step then takes them back.
+func provesNothing(r manifest.Rollout, gateways []Gateway) bool {
+	hasConfirmed := func(g Gateway) bool { return r.Reached(g.ID) && !g.unconfirmed }
+	return isShort(r) && !slices.ContainsFunc(gateways, hasConfirmed)
+}
+
+// endsUntried reports whether all nodes take a change for which no canary is left.
+func (t *trial) endsUntried(r manifest.Rollout, gateways []Gateway) bool {
+	abstains := func(g Gateway) bool { return g.polls && g.abstains }
+	return t.roster.polls && !r.Rules.AuthorFirst && (isShort(r) || slices.ContainsFunc(gateways, abstains))
+}
+
+// artifacts returns what the gateway has said about its files, which may be nothing.
+func (g Gateway) artifacts() artifact.Summary {
+	if g.said == nil {
+		return artifact.Summary{}
+	}
+	return *g.said
+}
+
+// refusals returns the committed files in which the gateway has found a fault.
+func (g Gateway) refusals(now *manifest.Manifest) []artifact.Item {
+	return lists.Filter(g.artifacts().Items, func(it artifact.Item) bool {
+		file, _ := now.Get(manifest.Path(it.Path))
+		isPresentVersion := it.Revision > 0 && (file.Revision == it.Revision || file.Entry.Absent())
+		return it.State == artifact.Refused && !it.Blameless && isPresentVersion
+	})
+}

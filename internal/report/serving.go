@@ -1,0 +1,70 @@
+package report
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/rollout/serving"
+	"github.com/gatesync/gatesync/internal/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// This file answers /serving, which adds the gateway itself to /readyz.
+
+// gatewayTimeout bounds the look at the gateway. A port that refuses connections does so at once.
+const gatewayTimeout = 300 * time.Millisecond
+
+// Absences lists why the gateway should get no traffic, whether the node is ready or not. It looks at the gateway first.
+func (r *Report) Absences() []string {
+	r.lookAtGateways(context.Background())
+	return r.absences()
+}
+
+func (r *Report) lookAtGateways(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, gatewayTimeout)
+	defer cancel()
+	await.All(r.Trees.All(), func(t *trees.Tree) struct{} {
+		t.Release.LookAtGateway(ctx)
+		return struct{}{}
+	})
+}
+
+// absences is Absences by the last looks.
+func (r *Report) absences() (why []string) {
+	for _, t := range r.Trees.All() {
+		if t.Release.Absence(true) == "" { // the other members do not matter
+			continue
+		}
+
+		r.Peers.HearAll()
+		if absence := t.Release.Absence(len(r.standIns(t.Config.Name)) > 0); absence != "" {
+			why = lists.AppendNew(why, absence)
+		}
+	}
+	return why
+}
+
+func (r *Report) isGatewayStarting() bool {
+	return slices.ContainsFunc(r.Trees.All(), func(t *trees.Tree) bool { return t.Release.IsStarting() })
+}
+
+// standIns returns the other live members that are ready, and whose gateways serve a tree.
+func (r *Report) standIns(tree string) []cluster.NodeID {
+	return lists.Collect(r.Members.Others(), func(m cluster.Member) (cluster.NodeID, bool) {
+		h, alive := r.Peers.Last(m.ID)
+		isReady := alive && h.State.GetUnready() == "" && !h.State.GetVisit()
+		return m.ID, isReady && serving.CanStandIn(lists.Named(h.State.GetTrees(), tree))
+	})
+}
+
+// conditionOf returns how the gateways of a member stand. Of several, the one that is furthest from serving counts.
+func conditionOf(states []*pb.TreeState) serving.Condition {
+	all := lists.Map(states, serving.Of)
+	worstFirst := []serving.Condition{serving.Drained, serving.Fails, serving.Stopped, serving.Switching, serving.Starting, serving.Serves}
+	worst, _ := lists.Find(worstFirst, func(c serving.Condition) bool { return slices.Contains(all, c) })
+	return worst
+}

@@ -1,0 +1,160 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/rollout/planner"
+	"github.com/gatesync/gatesync/internal/rollout/takeback"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/repair"
+)
+
+// This file takes local edits to the log: through the check, and then as an offer to the planner.
+
+// maxTimedPaths is the size of the largest batch that is dated.
+const maxTimedPaths = 256
+
+// Check implements syncer.Check.
+func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (pass []manifest.Change, why string, err error) {
+	if planner.OnlyChallenges(changes) {
+		return changes, "", nil
+	}
+	with, why := g.awaitsKeyPair(time.Now(), changes, refused)
+	if why != "" {
+		return nil, repair.Reason{Cause: repair.HalfPair, Text: why}.String(), nil
+	}
+	if pass, why, err = g.checkEdits(ctx, changes, with); why != "" || err != nil || !g.triesEdits() {
+		return pass, why, err
+	}
+	w, err := g.untried(ctx, pass)
+	if w.Lasts() {
+		return nil, repair.Reason{Cause: repair.NotTried, Text: w.Why}.String(), nil
+	}
+	return pass, "", err
+}
+
+func (g *Gate) triesEdits() bool { return g.cfg.AuthorFirst && g.hooks != nil }
+
+// untried says why some edits are held until the gateway can try them.
+func (g *Gate) untried(ctx context.Context, edits []manifest.Change) (planner.Wait, error) {
+	view, _ := g.View(g.cfg.Tree)
+	if firstImport := view.Manifest == nil || view.Manifest.Len() == 0; firstImport || !g.cfg.OthersServe() {
+		return planner.Wait{}, nil
+	}
+	probe := planner.Run{OK: true}
+	if main := g.commands(); main.cfg.Hooks.Health != "" {
+		probe = main.probe(ctx)
+	} else {
+		probe.Process = main.process(ctx)
+	}
+	if err := g.refresh(ctx); err != nil {
+		return planner.Wait{}, err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.planner().Untried(&g.facts, edits, probe), nil
+}
+
+// Propose implements Log. It waits until the planner admits the edits.
+func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error) {
+	removals := g.removalsOfCorrected(ctx, c.Changes)
+	c.Changes = slices.Concat(g.joinCopies(ctx, g.overtaking(c.Changes)), removals)
+
+	t, offer := &g.facts, g.offer(ctx, c.Changes)
+	g.driver.update(func() { g.planner().Offer(t, offer) })
+	defer g.driver.update(func() { t.Withdraw(offer) })
+	var w planner.Wait
+	_ = g.until(ctx, func(p *planner.Planner) (giveUp bool) { // after an error, w has the better reason
+		w, giveUp = p.Admit(t, offer)
+		mayJoinNow := w.Cause == planner.ByRollout && len(g.copiesAhead()) > 0
+		return giveUp || mayJoinNow || !w.Lasts()
+	})
+	switch {
+	case w.Cause == planner.ByDeployment:
+		return manifest.Result{}, cluster.NotCommitted(ErrDeploying)
+	case w.Lasts():
+		return manifest.Result{}, cluster.NotCommitted(errors.New(w.String()))
+	}
+
+	res, err := g.commit(ctx, c, offer.Challenge)
+	if err == nil && res.Revision == 0 {
+		if v, _ := g.Log.View(g.cfg.Tree); !v.Rollout.Reached(g.cfg.Self) { // the paths must not wait for the end of that rollout
+			return manifest.Result{}, cluster.NotCommitted(errors.New("a rollout has changed the same paths"))
+		}
+	}
+	return res, err
+}
+
+// overtaking lets edits replace the repetitions that wait for their slot here. One that was released may be on the disk,
+// where a power cut can have damaged it.
+func (g *Gate) overtaking(edits []manifest.Change) []manifest.Change {
+	view, _ := g.Log.View(g.cfg.Tree)
+	if view.Rollout == nil || !g.Log.CaughtUp() {
+		return edits
+	}
+
+	waiting, _ := g.Log.Since(g.cfg.Tree, view.ReleasedTo(g.cfg.Self))
+	return takeback.Overtaking(edits, g.cfg.Self, waiting)
+}
+
+// commit proposes admitted edits, with a trial if they need one and can get one.
+func (g *Gate) commit(ctx context.Context, c manifest.Changeset, isChallenge bool) (manifest.Result, error) {
+	if isChallenge {
+		return g.Log.Propose(ctx, c)
+	}
+
+	c.Rollout = g.editRollout()
+	g.markSaves(&c)
+	committed, err := g.Declare(ctx, &c)
+	if err != nil {
+		return manifest.Result{}, cluster.NotCommitted(err)
+	}
+	res, err := g.Log.Propose(ctx, c)
+	committed(res.Revision)
+	return res, err
+}
+
+func (g *Gate) offer(ctx context.Context, edits []manifest.Change) *planner.Offer {
+	offer := &planner.Offer{Changes: edits, Marks: map[*planner.Tree]uint32{}, Challenge: planner.OnlyChallenges(edits)}
+	for _, o := range g.driver.open() {
+		if o != g {
+			offer.Marks[&o.facts], _ = o.disk.Mark(ctx) // a tree that closes has no earlier edit
+		}
+	}
+	if len(offer.Marks) > 0 {
+		offer.First, offer.Last = g.writtenIn(edits)
+	}
+	return offer
+}
+
+// writtenIn returns when some edits were made, or zero times if that is unknown. A deletion has the time of its directory.
+func (g *Gate) writtenIn(edits []manifest.Change) (first, last time.Time) {
+	if len(edits) == 0 || len(edits) > maxTimedPaths {
+		return first, last
+	}
+	times, err := vfs.Pass(g.mount, "stat", func() (times []time.Time, _ error) {
+		for _, c := range edits {
+			var st unix.Stat_t
+			for p := c.Path; unix.Lstat(filepath.Join(g.cfg.Path, string(p)), &st) != nil; p = p.Dir() {
+				if p == "" {
+					return nil, unix.ENOENT
+				}
+			}
+			times = append(times, time.Unix(0, g.cfg.Host.ChangeTime(st.Ctim.Nano())))
+		}
+		return times, nil
+	}, nil)
+	if err != nil {
+		return first, last // the tree reports a directory that is gone or hangs
+	}
+	return lists.Earliest(times...), lists.Latest(times...)
+}

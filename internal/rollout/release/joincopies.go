@@ -1,0 +1,119 @@
+package release
+
+import (
+	"context"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/rollout/planner"
+	"github.com/gatesync/gatesync/internal/rollout/takeback"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/rules"
+)
+
+// This file lets a node with an edit get the copies that a rollout keeps from it.
+
+// turnPatience is how long a node waits for the turn that it has asked for. A leader of an older version gives none.
+const turnPatience = 2 * time.Minute
+
+// turnRequest is a node's wish to leave the balancer, because it gets a release together with the copies.
+type turnRequest struct {
+	base  manifest.Revision // of the rollout
+	since time.Time         // zero: there is no request
+}
+
+func (t turnRequest) isFor(r *manifest.Rollout) bool {
+	return r != nil && !t.since.IsZero() && t.base == r.Base
+}
+
+// copiesAhead returns the commits that a rollout keeps from this node, if an edit here ends that. The caller holds the lock.
+// A release that is being tried does not count, because its verdict comes within a poll.
+func (g *Gate) copiesAhead() []manifest.Commit {
+	r := g.facts.Log.Rollout
+	if r.Reached(g.cfg.Self) || r.State != manifest.RolloutRunning || g.hold != nil || g.cfg.Follower == nil || g.cfg.Join == nil {
+		return nil
+	}
+
+	ahead, _ := g.Log.Since(g.cfg.Tree, r.UpTo(g.cfg.Self))
+	onlyCopies := rules.StyleOf(r.Rules) == rules.ShortRollout && len(takeback.PendingOf(ahead).Releases()) == 0
+	if onlyCopies || takeback.WaitsAtCanary(r) {
+		return ahead
+	}
+	return nil
+}
+
+// joinCopies gives this node the copies of other nodes, because its edits may belong to them. It returns the edits
+// so that they replace what was committed before they were written, as they would in one shared directory.
+func (g *Gate) joinCopies(ctx context.Context, edits []manifest.Change) []manifest.Change {
+	g.mu.Lock()
+	g.planner() // it reads the log
+	r, ahead := g.facts.Log.Rollout, g.copiesAhead()
+	g.mu.Unlock()
+	if len(ahead) == 0 {
+		return edits
+	}
+
+	if err := g.join(ctx, *r, ahead); err != nil {
+		g.cfg.Logger.Debug("edits cannot join a rollout yet", "tree", g.cfg.Tree, "err", err)
+		return edits
+	}
+
+	g.mu.Lock()
+	g.turnRequest = turnRequest{}
+	g.mu.Unlock()
+
+	refusals := g.refusals()
+	for _, c := range ahead {
+		edits = g.rebasedIfNewer(edits, c, refusals)
+	}
+	return edits
+}
+
+// join waits until a rollout has reached this node. If a release waits among the commits ahead, the gateway gets a turn for it.
+func (g *Gate) join(ctx context.Context, r manifest.Rollout, ahead []manifest.Commit) error {
+	hasRelease := takeback.PendingOf(ahead).InterruptsAfter(r.Base)
+	if hasRelease && g.askForTurn(r) < turnPatience {
+		return g.until(ctx, func(*planner.Planner) bool { return len(g.copiesAhead()) == 0 })
+	}
+
+	if err := g.cfg.Join(ctx, r); err != nil {
+		return err
+	}
+
+	// The leader answers before this node has applied the decision.
+	hasApplied := func(*planner.Planner) bool { return g.facts.Log.Rollout == nil || g.facts.Log.Rollout.Epoch != r.Epoch }
+	return g.until(ctx, hasApplied)
+}
+
+// askForTurn makes the node's reports ask for a turn, and returns for how long they have done so.
+func (g *Gate) askForTurn(r manifest.Rollout) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.turnRequest.isFor(&r) {
+		g.turnRequest = turnRequest{base: r.Base, since: time.Now()}
+	}
+	return time.Since(g.turnRequest.since)
+}
+
+// asksForTurn reports whether an edit here waits for a turn. The caller holds the lock.
+func (g *Gate) asksForTurn() bool {
+	return g.turnRequest.isFor(g.facts.Log.Rollout) && len(g.copiesAhead()) > 0
+}
+
+func (g *Gate) isWrittenAfter(edit manifest.Change, c manifest.Commit) bool {
+	_, written := g.writtenIn([]manifest.Change{edit})
+	return written.After(time.Unix(0, c.Time))
+}
+
+// rebasedIfNewer returns the edits so that each one that was written after a commit replaces that commit's version of its path.
+func (g *Gate) rebasedIfNewer(edits []manifest.Change, c manifest.Commit, refusals []takeback.Refusal) []manifest.Change {
+	rebased := takeback.Rebased(edits, c)
+	for i, edit := range edits {
+		if rebased[i].Expect == edit.Expect {
+			continue
+		}
+		if takeback.WouldUndoGoodCopy(edit, c, refusals) || !g.isWrittenAfter(edit, c) {
+			rebased[i] = edit
+		}
+	}
+	return rebased
+}

@@ -1,0 +1,29 @@
+package opener
+
+import (
+	"errors"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/syncer/worktree"
+)
+
+// Ahead holds the preloaded records of each tree until the tree is opened.
+type Ahead map[string]*worktree.RecordsAhead
+
+// ReadAhead begins to read the records of all trees. The data directory must be locked.
+func ReadAhead(cfg config.Config, bootID string) Ahead {
+	a := Ahead{}
+	for _, t := range cfg.Trees {
+		a[t.Name] = worktree.ReadAhead(datadir.Dir(cfg.DataDir).Records(t.Name), bootID)
+	}
+	return a
+}
+
+// Close closes the records of the trees that were never opened.
+func (a Ahead) Close() (err error) {
+	for _, records := range a {
+		err = errors.Join(err, records.Close())
+	}
+	return err
+}

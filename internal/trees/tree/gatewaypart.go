@@ -1,0 +1,186 @@
+package tree
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/host/hookservice"
+	"github.com/gatesync/gatesync/internal/kinds"
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
+	"github.com/gatesync/gatesync/internal/rollout/release"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/rules"
+	"github.com/gatesync/gatesync/syncer/treelink"
+	"github.com/gatesync/gatesync/transport/pair"
+)
+
+// gatewayPart is the part of an opening that faces the gateway. A tree without a gateway has one, too.
+// Its release.Gate then has no hook to run, and shows every revision that no pin holds back.
+type gatewayPart struct {
+	released *release.Gate
+	root     lateRoot
+	follower artifact.Follower // may be nil
+}
+
+// openGateway makes the follower of the gateway, and the gate between the log and the syncer.
+func (p *parts) openGateway(t config.Tree, dir *directory) (*gatewayPart, error) {
+	g := &gatewayPart{}
+	g.follower = p.follower(t, dir.at.HookPath, dir.worktree.Ignore, &g.root)
+
+	released, err := p.release(t, dir.at.HookPath, dir.worktree.Ignore, g.follower)
+	if err != nil {
+		return nil, err
+	}
+	g.released = released
+	return g, nil
+}
+
+// isDeploying reports whether `gatesync deploy` holds the tree.
+func (g *gatewayPart) isDeploying() bool { return g.released.Deployment() != nil }
+
+// release makes the gate between the log and the syncer.
+func (p *parts) release(t config.Tree, hookPath string, ignore *manifest.Ignore, follower artifact.Follower) (*release.Gate, error) {
+	n := p.node
+	hold, holdErr := p.files.Hold()
+	copied, copyErr := filepath.Abs(datadir.Dir(n.Fixed.DataDir).CheckCopy(t.Name))
+	path, pathErr := filepath.Abs(hookPath)
+	if err := cmp.Or(holdErr, copyErr, pathErr); err != nil {
+		return nil, err
+	}
+	record, err := p.files.Gateway()
+	if err != nil {
+		p.owner.logger.Warn("cannot read what the gateway has loaded, so its hooks run again", "err", err)
+	}
+	hookSocket := ""
+	if n.Fixed.DataDir == config.ServiceDataDir {
+		hookSocket = hookservice.Socket
+	}
+	tried := p.trials(t, nil)
+	rollout := kinds.RolloutOf(t)
+	cfg := release.Config{
+		Name: n.File.Name, Compare: tried.Compare, Declare: tried.Declare,
+		Busy:       func() *manifest.Ignore { return rules.BusyFiles(rules.Of(n.Log.Rules(), t.Name)) },
+		HookSocket: hookSocket, Launcher: n.Launcher, Record: record, SaveRecord: p.files.SaveGateway, Hold: hold, SaveHold: p.files.SaveHold,
+		Self: string(n.File.Node), Tree: t.Name, Path: path, Hooks: kinds.HooksOf(t), Copy: copied, Rollout: rollout.Rules(),
+		AuthorFirst: rollout.AuthorFirst, OthersServe: tried.OthersServe, Pass: p.pass, Join: p.joinRollout, Shared: n.gates, Host: n.Host,
+		NoReload: func() *manifest.Ignore { return rules.WithoutReload(rules.Of(n.Log.Rules(), t.Name)) },
+		Pairs:    func() bool { return rules.Of(n.Log.Rules(), t.Name).Value(rules.Pairs) == rules.PairsWait },
+		Log:      &untilEnd{Log: n.Counted, id: p.agreed.ID, ended: n.Log.Ended},
+		Has:      n.Blobs.Has, Fetch: n.Carrier.Fetch, Ignore: ignore, Logger: n.Logger, Follower: follower,
+		Content: p.content,
+		Connected: func() int {
+			return lists.Count(n.Trees.Wanted(), func(o config.Tree) bool { return o.Hooks.SharedWith == t.Name })
+		},
+		Linked: func() treelink.Dirs { return n.linkedTrees(t.Name) },
+		Short:  p.shortScope,
+		// A single run would not stay for the answer of its gateway.
+		CanaryProtects: func() bool { return !n.Visit && tried.CanaryProtects() },
+		URLs:           func() []string { return rules.Of(n.Log.Rules(), t.Name)[rules.URLs] },
+		IsDrained:      n.IsDrained,
+		IsSwitchDue:    func() bool { return n.IsSwitchDue != nil && n.IsSwitchDue(t.Name) },
+	}
+	cfg.Superseded = func(ctx context.Context, file manifest.Change, later []manifest.Change) bool {
+		return p.isSuperseded(ctx, t, file, later)
+	}
+	cfg.SaidByOthers = p.saidByOthers
+	if visible, ok := kinds.Named(t.Preset).(kind.Visible); ok {
+		dirs := lists.Without([]string{t.Link, path, t.Path}, []string{""})
+		cfg.IsProcess = func(args []string) bool { return visible.IsProcessOf(args, dirs) }
+		cfg.PortsOf = visible.PortsOf
+	}
+
+	tried.Gate = release.New(cfg)
+	return tried.Gate, nil
+}
+
+// shortScope implements release.Config.Short.
+func (p *parts) shortScope() string {
+	if t := p.Settings(); t.Rollout.AuthorFirst && kinds.Polls(t) {
+		return rules.ShortAll
+	}
+	return rules.Of(p.node.Log.Rules(), p.name).Value(rules.Short)
+}
+
+// connectGateway gives the syncer all that it asks about the gateway.
+func (p *parts) connectGateway(settings *syncer.Config, released *release.Gate) {
+	settings.GatewayStopped = released.GatewayStopped
+	settings.Loop.IsChangeWithheld = released.WithholdsChangeOf
+	settings.Loop.IsRefusedCopy = released.IsRefusedCopy
+	settings.Loop.StandIns = released.StandIns
+	if released.HasHooks() {
+		p.connectPair(settings, released)
+	}
+	p.connectCheck(settings, released)
+	p.connectReferences(settings, released)
+}
+
+// content implements kind.OpenContent.
+func (p *parts) content(d manifest.Digest) (io.ReadCloser, error) { return p.node.Blobs.Open(d) }
+
+// connectReferences has the syncer hold the removal of what other files name, while the cluster's rules ask for that.
+func (p *parts) connectReferences(settings *syncer.Config, released *release.Gate) {
+	gateway, refers := kinds.Named(p.Settings().Preset).(kind.Referring)
+	if !refers {
+		return
+	}
+
+	references := gateway.References(p.content)
+	settings.StillNamed = func(changes []manifest.Change) map[manifest.Path]string {
+		view, known := released.View(p.name)
+		if !known || rules.Of(p.node.Log.Rules(), p.name).Value(rules.References) != rules.ReferencesHold {
+			return nil
+		}
+
+		held := references.StillNamed(view.Manifest, changes)
+		for p, why := range references.StillApplied(view.Manifest, changes) {
+			if !released.HearsSavesOf(p) {
+				held[p] = why
+			}
+		}
+		return held
+	}
+}
+
+// connectPair tells the syncer when a node of a pair cannot commit, because the quorum is lost or the voter's disk is full.
+func (p *parts) connectPair(settings *syncer.Config, released *release.Gate) {
+	n := p.node
+	partners := func() []cluster.Member { return pair.Partners(n.Log.Members(), n.File.Node) }
+
+	settings.Alone = func() bool {
+		if n.Log.Quorum() || len(partners()) == 0 {
+			return false
+		}
+		return released.Stays() == "" || p.awaitsAuthor(released)
+	}
+	settings.VoterFull = func() bool {
+		isFull := func(m cluster.Member) bool { return m.Role == cluster.Voter && n.Unwritable(m.ID) }
+		return slices.ContainsFunc(partners(), isFull) && released.Stays() == ""
+	}
+}
+
+// connectCheck has the syncer ask the gate before it proposes an edit.
+func (p *parts) connectCheck(settings *syncer.Config, released *release.Gate) {
+	settings.CheckFor = func(edits []manifest.Change) syncer.Check {
+		if released.Examines(edits) {
+			return released.Check
+		}
+		return nil
+	}
+	if !released.Checks() { // a tree without a check proposes at once
+		return
+	}
+
+	settings.Check = released.Check
+	if p.node.DryRun { // no check runs, so the gate would never release a revision
+		settings.Log = released.Log
+	}
+}
