@@ -5,20 +5,19 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/rollout/control"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-
-	"github.com/gatesync/gatesync/internal/members/leader"
 )
 
-func (n *replication) rollouts() *leader.RolloutControl {
-	return &leader.RolloutControl{
+func (n *replication) rollouts() *control.RolloutControl {
+	return &control.RolloutControl{
 		Self: n.file.Node, Log: n.log, Gateways: n.gateways(), Logger: n.logger, Now: time.Now,
 		Has: n.blobs.Has, Fetch: n.carrier.Fetch, Spread: n.carrier.Spread,
 	}
 }
 
-func (n *replication) gateways() leader.Gateways {
-	return leader.Gateways{
+func (n *replication) gateways() control.Gateways {
+	return control.Gateways{
 		Self: n.file.Node, Members: n.log.Members, Peers: n.peers, Own: n.trees.States, Now: time.Now,
 		Drained: n.outOfBalancer, Balancer: func() *pb.BalancerState { return n.restarter.Balancer() }, Shares: n.log.Shares,
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
-	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/term"
 	"github.com/gatesync/gatesync/syncer/rules"
 )
 
@@ -74,7 +74,7 @@ func (n *replication) untrackTree(ctx context.Context, set *pb.RuleSet, done map
 		all = append(all, ignore)
 	}
 	for changes := range slices.Chunk(manifest.Untrack(view.Manifest, all...), untrackPortion) {
-		ctx, cancel := context.WithTimeout(ctx, leader.CommitWithin)
+		ctx, cancel := context.WithTimeout(ctx, term.CommitWithin)
 		res, err := n.log.Propose(ctx, manifest.Changeset{
 			Tree: tree, Origin: manifest.UntrackOrigin(), Time: time.Now().UnixNano(), Changes: changes,
 			Message: "ignored by the cluster's rules; each node keeps its own copy",

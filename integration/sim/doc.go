@@ -1,5 +1,5 @@
 // Package sim simulates a cluster in one process on virtual time. Each node has the real
-// loop.Loop, machine.Machine, planner.Tracker, leader.RolloutControl, standby.State and
+// loop.Loop, machine.Machine, planner.Tracker, control.RolloutControl, standby.State and
 // operation.Queue (supervisor.go). Everything else is a model, and a seed decides everything that happens.
 //
 // The models are:

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/internal/members/peers"
+	"github.com/gatesync/gatesync/internal/rollout/control"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -17,7 +17,7 @@ import (
 
 // leaderState has the real parts of a daemon that collect heartbeats and decide about rollouts.
 type leaderState struct {
-	control *leader.RolloutControl // nil without rollouts
+	control *control.RolloutControl // nil without rollouts
 	peers   *peers.Heartbeats
 	woken   bool // a step is scheduled
 }
@@ -36,9 +36,9 @@ func (n *node) startSteering() {
 	self, now := cluster.NodeID(n.id), func() time.Time { return n.w.now }
 	heard := peers.New(peers.Config{Self: self, Now: now})
 	own := func() []*pb.TreeState { return []*pb.TreeState{n.treeState()} }
-	n.steers = leaderState{peers: heard, control: &leader.RolloutControl{
+	n.steers = leaderState{peers: heard, control: &control.RolloutControl{
 		Self: self, Log: nodeLog{n.machine, n}, Now: now, Logger: slog.New(slog.DiscardHandler),
-		Gateways: leader.Gateways{Self: self, Members: n.machine.Members, Peers: heard, Own: own, Now: now},
+		Gateways: control.Gateways{Self: self, Members: n.machine.Members, Peers: heard, Own: own, Now: now},
 		Has:      func(manifest.Digest) bool { return true }, Spread: n.w.receiptsFor,
 	}}
 	n.w.after(n.w.some(time.Second), n.whileRunning(n.sendHeartbeat))

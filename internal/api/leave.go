@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/internal/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 const (
@@ -190,7 +191,7 @@ func (s *localService) depart(ctx context.Context, req *pb.DepartRequest) error 
 	waits, led := "the leader does not answer", time.Now()
 	for {
 		var res *pb.DepartResponse
-		err := s.callLeader(ctx, leader.CommitWithin, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
+		err := s.callLeader(ctx, term.CommitWithin, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
 			res, err = pb.NewDepartureClient(conn).Depart(ctx, req)
 			return err
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/internal/members/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 // These calls change the membership for an operator. A member sends them to the leader.
@@ -129,7 +130,7 @@ func (s *clusterService) Transfer(ctx context.Context, req *pb.TransferRequest) 
 // leads returns nil if this node leads and has applied everything from before its time as
 // the leader. Otherwise it might not know the newest members and their roles.
 func (s *clusterService) leads(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, leader.CommitWithin)
+	ctx, cancel := context.WithTimeout(ctx, term.CommitWithin)
 	defer cancel()
 	if err := s.isLeader(); err != nil {
 		return err

@@ -14,9 +14,9 @@ import (
 	"github.com/gatesync/gatesync/internal/datadir/brief"
 	"github.com/gatesync/gatesync/internal/members"
 	"github.com/gatesync/gatesync/internal/members/halt"
-	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/internal/members/observer"
 	"github.com/gatesync/gatesync/internal/members/peers"
+	"github.com/gatesync/gatesync/internal/rollout/control"
 	"github.com/gatesync/gatesync/internal/rollout/ready"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/internal/trees/content"
@@ -84,7 +84,7 @@ type Report struct {
 	Silences      *peers.Silences
 	Departing     func() bool // this node is leaving the cluster
 	Drained       func() bool // reports whether an operator wants no traffic here
-	Gateways      leader.Gateways
+	Gateways      control.Gateways
 
 	announced atomic.Pointer[ready.Verdict] // what a hello says about /readyz, because it must not wait for the trees
 	shared    atomic.Pointer[[]*pb.SharedFinding]

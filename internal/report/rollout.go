@@ -8,7 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/members/leader"
+	"github.com/gatesync/gatesync/internal/rollout/control"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
@@ -35,7 +35,7 @@ func (r *Report) allShare(tree string) bool {
 	})
 }
 
-func rolloutStatus(tree string, r manifest.Rollout, gateways []leader.Gateway, with func(id string) []string) status.RolloutStatus {
+func rolloutStatus(tree string, r manifest.Rollout, gateways []control.Gateway, with func(id string) []string) status.RolloutStatus {
 	s := status.RolloutStatus{
 		Tree: tree, From: uint64(r.Base + 1), To: uint64(r.Newest), Begun: time.Unix(0, r.Begun), State: r.State.String(), Why: r.Why,
 		Canary: r.Rules.Canary, Step: fmt.Sprintf("%d%%", r.Rules.StepPercent), HealthFor: r.Rules.HealthFor.Seconds(),

@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 // CAMember is the state of a member's certificates, as last reported.
@@ -65,7 +66,7 @@ func NextCAStep(a machine.Authorities, members []CAMember) (step caStep, waits, 
 
 // caLog is what CARotation needs of the log.
 type caLog interface {
-	leaderLog
+	term.Log
 	Authorities() machine.Authorities
 	applierLog
 }
@@ -82,7 +83,7 @@ type CARotation struct {
 // Run works until ctx ends.
 func (r *CARotation) Run(ctx context.Context) error {
 	const failure = "the next step of the CA's replacement failed; trying again"
-	return eachTerm(ctx, r.Self, r.Log, time.Now, whileLeading(0, r.step, r.Logger, slog.LevelWarn, failure))
+	return term.Each(ctx, r.Self, r.Log, time.Now, whileLeading(0, r.step, r.Logger, slog.LevelWarn, failure))
 }
 
 func (r *CARotation) step(ctx context.Context) error {

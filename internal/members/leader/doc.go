@@ -1,9 +1,8 @@
-// Package leader performs the duties of the cluster's leader.
+// Package leader performs the leader's duties for the membership. Package rollout/control has those for rollouts.
 //
 //   - VoterControl makes Raft's membership follow the log, and decides who votes.
 //   - StewardControl names the steward of each shared mount.
 //   - TargetPushers names the member that pushes to each target.
-//   - RolloutControl releases changes to the nodes step by step, or reverts them. It takes gateways out of the balancer for a release.
 //   - FormatUpgrade raises the format of the log when all members understand it.
 //   - Forgetter forgets members that have been dead for long.
 //   - CARotation replaces the cluster's CA, step by step.
@@ -12,7 +11,7 @@
 // present state and does the next step. So nothing is lost when the leader changes.
 //
 // The decisions are functions over values: NextStep, NextReseating, NextSteward, NextPusher,
-// NextFormat, NextForgotten, NextRollout and NextCAStep. They read no clock, disk or network,
+// NextFormat, NextForgotten and NextCAStep. They read no clock, disk or network,
 // and may be called from any goroutine.
 // NextStep promises that the living voters stay a majority, and that the
 // cluster never lowers by itself how many more voters may fail.

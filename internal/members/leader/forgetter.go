@@ -10,6 +10,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 // termGracePeriod is how long a new leader listens before it forgets a member.
@@ -36,7 +37,7 @@ type Forgetter struct {
 // Run works until ctx ends.
 func (f *Forgetter) Run(ctx context.Context) error {
 	const failure = "cannot forget a dead member now"
-	return eachTerm(ctx, f.Self, f.Log, time.Now, whileLeading(termGracePeriod, f.step, f.Logger, slog.LevelDebug, failure))
+	return term.Each(ctx, f.Self, f.Log, time.Now, whileLeading(termGracePeriod, f.step, f.Logger, slog.LevelDebug, failure))
 }
 
 // step decides twice, with a barrier in between, because a leader may not have applied its whole log.
@@ -44,7 +45,7 @@ func (f *Forgetter) step(ctx context.Context) error {
 	if f.due() == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
+	ctx, cancel := context.WithTimeout(ctx, term.CommitWithin)
 	defer cancel()
 	if err := f.Log.Barrier(ctx); err != nil {
 		return err

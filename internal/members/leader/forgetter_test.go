@@ -10,11 +10,12 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 // machineLog applies commands to a machine at once.
 type machineLog struct {
-	leaderLog
+	term.Log
 	*machine.Machine
 }
 

@@ -8,11 +8,12 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 // formatLog is what FormatUpgrade needs of the log.
 type formatLog interface {
-	leaderLog
+	term.Log
 	Members() []cluster.Member
 	applierLog
 }
@@ -28,7 +29,7 @@ type FormatUpgrade struct {
 // Run works until ctx ends.
 func (u *FormatUpgrade) Run(ctx context.Context) error {
 	const failure = "cannot raise the log's format now"
-	return eachTerm(ctx, u.Self, u.Log, time.Now, whileLeading(0, u.step, u.Logger, slog.LevelDebug, failure))
+	return term.Each(ctx, u.Self, u.Log, time.Now, whileLeading(0, u.step, u.Logger, slog.LevelDebug, failure))
 }
 
 func (u *FormatUpgrade) step(ctx context.Context) error {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // Pusher is what the leader knows about a member that pushes, or could push, to a
@@ -35,15 +36,7 @@ func NextPusher(t cluster.Target, members []Pusher) (cluster.NodeID, bool) {
 		return "", false
 	}
 	best := slices.MinFunc(may, func(a, b Pusher) int {
-		return cmp.Or(cmp.Compare(lastIf(a.Tried), lastIf(b.Tried)), cmp.Compare(a.Load, b.Load), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(lists.LastIf(a.Tried), lists.LastIf(b.Tried)), cmp.Compare(a.Load, b.Load), cmp.Compare(a.ID, b.ID))
 	})
 	return best.ID, true
-}
-
-// lastIf returns a sort key.
-func lastIf(last bool) int {
-	if last {
-		return 1
-	}
-	return 0
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 const (
@@ -58,7 +59,7 @@ type pusherHistory struct {
 
 // Run works until ctx ends.
 func (p *TargetPushers) Run(ctx context.Context) error {
-	return eachTerm(ctx, p.Self, p.Log, p.Now, p.step)
+	return term.Each(ctx, p.Self, p.Log, p.Now, p.step)
 }
 
 // step names the missing pushers.
@@ -80,7 +81,7 @@ func (p *TargetPushers) step(ctx context.Context, since time.Time) {
 		if !ok {
 			continue
 		}
-		err := machine.Commit(ctx, p.Log, CommitWithin, &pb.Command{Do: &pb.Command_AssignTarget{AssignTarget: &pb.AssignTarget{
+		err := machine.Commit(ctx, p.Log, term.CommitWithin, &pb.Command{Do: &pb.Command_AssignTarget{AssignTarget: &pb.AssignTarget{
 			Name: t.Name, Node: string(id), Epoch: t.Epoch,
 		}}})
 		if err != nil {
@@ -168,7 +169,7 @@ func (p *TargetPushers) fails(t cluster.Target, seen *pusherHistory, now time.Ti
 
 // targetLog is what TargetPushers needs of the log.
 type targetLog interface {
-	leaderLog
+	term.Log
 	machine.Log
 	Members() []cluster.Member
 	Revision() manifest.Revision

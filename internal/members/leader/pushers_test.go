@@ -9,8 +9,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/members/peers"
-	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -29,14 +27,6 @@ func (l *targetsInLog) Do(_ context.Context, cmd *pb.Command) (*pb.Outcome, erro
 	}
 	cmd.Format = l.Format()
 	return l.Apply(cmd), nil
-}
-
-func (l *targetsInLog) Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error) {
-	out, err := l.Do(ctx, machine.NewProposal(proto.FromChangeset(c), 1))
-	if err != nil {
-		return manifest.Result{}, err
-	}
-	return proto.ToResult(out.GetResult()), machine.OutcomeErr(out)
 }
 
 func (l *targetsInLog) Leader() (cluster.NodeID, bool)   { return l.leader, true }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
 )
 
 // Life is the leader's view of whether a member with a tree is alive.
@@ -43,7 +44,7 @@ func NextSteward(s cluster.Shares, m cluster.Mount, life func(cluster.NodeID) Li
 
 func rank(s cluster.Shares, id cluster.NodeID) int {
 	g, _ := s.Of(id)
-	return lastIf(g.Joiner)
+	return lists.LastIf(g.Joiner)
 }
 
 // unanswered reports whether a node whose nonce g reads may still work in that

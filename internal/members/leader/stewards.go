@@ -12,6 +12,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 // stewardDeadTimeout is how long a steward may be silent before another member replaces it. It is
@@ -31,7 +32,7 @@ type StewardControl struct {
 
 // Run works until ctx ends.
 func (s *StewardControl) Run(ctx context.Context) error {
-	return eachTerm(ctx, s.Self, s.Log, time.Now, s.step)
+	return term.Each(ctx, s.Self, s.Log, time.Now, s.step)
 }
 
 // step names the missing stewards.
@@ -46,7 +47,7 @@ func (s *StewardControl) step(ctx context.Context, since time.Time) {
 			if !ok {
 				continue
 			}
-			err := machine.Commit(ctx, s.Log, CommitWithin, &pb.Command{Do: &pb.Command_PutSteward{PutSteward: &pb.PutSteward{
+			err := machine.Commit(ctx, s.Log, term.CommitWithin, &pb.Command{Do: &pb.Command_PutSteward{PutSteward: &pb.PutSteward{
 				Tree: t.Name, Mount: m.ID, Node: string(id), Epoch: m.Epoch,
 			}}})
 			if err != nil {

@@ -14,12 +14,13 @@ import (
 	"github.com/gatesync/gatesync/internal/members/peers"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 // raftGroup is what VoterControl needs of the log. Only the leader may change Raft's
 // membership.
 type raftGroup interface {
-	leaderLog
+	term.Log
 	applierLog
 	Members() []cluster.Member
 	Revision() manifest.Revision
@@ -70,7 +71,7 @@ const undecidedPause = 20 * time.Millisecond
 // Run works until ctx ends.
 func (s *VoterControl) Run(ctx context.Context) error {
 	step := whileLeading(0, s.step, s.Logger, slog.LevelDebug, "cannot change Raft's membership now")
-	return eachTermAnd(ctx, s.Peers.Stops(), s.Self, s.Group, s.Now, func(ctx context.Context, since time.Time) {
+	return term.EachAnd(ctx, s.Peers.Stops(), s.Self, s.Group, s.Now, func(ctx context.Context, since time.Time) {
 		s.setTerm(since)
 		step(ctx, since)
 	})
@@ -96,7 +97,7 @@ func (s *VoterControl) setTerm(since time.Time) {
 // as unknown. Before it takes a vote, it also asks all members again, because a member that
 // died a moment ago still seems alive.
 func (s *VoterControl) step(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
+	ctx, cancel := context.WithTimeout(ctx, term.CommitWithin)
 	defer cancel()
 	due, err := s.due(s.standings(time.Time{}))
 	if err != nil {

@@ -1,4 +1,4 @@
-package leader
+package control
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/lease"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 // This file carries out the plans of package handover. It delays the steps of a rollout, and holds the lock of the gateways' turns.
@@ -195,7 +196,7 @@ func (c *RolloutControl) steerTurns(ctx context.Context, h *turns, since time.Ti
 func (c *RolloutControl) putTurn(ctx context.Context, h *turns, out []string) {
 	tree := h.View.Tree
 	request := h.Lock.Request(&pb.Handover{Tree: tree, Nodes: out, Base: uint64(baseOf(h.Situation))})
-	err := machine.Commit(ctx, c.Log, CommitWithin, &pb.Command{Do: &pb.Command_PutLock{PutLock: request}})
+	err := machine.Commit(ctx, c.Log, term.CommitWithin, &pb.Command{Do: &pb.Command_PutLock{PutLock: request}})
 
 	switch {
 	case err != nil:

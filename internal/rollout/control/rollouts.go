@@ -1,4 +1,4 @@
-package leader
+package control
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/raftstore/term"
 	"github.com/gatesync/gatesync/syncer/rules"
 )
 
@@ -47,7 +48,7 @@ type RolloutControl struct {
 
 // rolloutLog is what RolloutControl needs of the log.
 type rolloutLog interface {
-	leaderLog
+	term.Log
 	machine.Log
 	Members() []cluster.Member
 	Trees() []machine.TreeInfo
@@ -62,7 +63,7 @@ func (c *RolloutControl) Run(ctx context.Context) error {
 
 	suspicion, news := await.NewSignal(), await.NewSignal()
 	defer periodic.InBackground(ctx, func(ctx context.Context) { c.askSooner(ctx, suspicion, news) })()
-	return eachTermAnd(ctx, news, c.Self, c.Log, c.Now, func(ctx context.Context, since time.Time) {
+	return term.EachAnd(ctx, news, c.Self, c.Log, c.Now, func(ctx context.Context, since time.Time) {
 		c.Step(ctx, since)
 		if c.expectsNews {
 			suspicion.Send()
@@ -255,7 +256,7 @@ func (c *RolloutControl) steer(ctx context.Context, tree string, epoch uint64, s
 	if proto.Size(steer) > machine.MaxEntry-envelope { // the take-back itself must never fail
 		steer.Retries = nil
 	}
-	return machine.Commit(ctx, c.Log, CommitWithin, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: steer}})
+	return machine.Commit(ctx, c.Log, term.CommitWithin, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: steer}})
 }
 
 // logStep logs a step.

@@ -1,4 +1,4 @@
-package leader
+package term
 
 import (
 	"context"
@@ -34,7 +34,7 @@ func TestEachTermBeginsAnew(t *testing.T) {
 		}
 		ended := make(chan error)
 		go func() {
-			ended <- eachTerm(ctx, "n-1", log, time.Now, func(_ context.Context, s time.Time) {
+			ended <- Each(ctx, "n-1", log, time.Now, func(_ context.Context, s time.Time) {
 				mu.Lock()
 				defer mu.Unlock()
 				since, calls = s, calls+1

@@ -1,4 +1,4 @@
-package leader
+package control
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/raftstore/term"
 )
 
 // This file steers a running rollout among gateways that poll.
@@ -132,7 +133,7 @@ func (c *RolloutControl) commitTakeBack(ctx context.Context, v manifest.View, ba
 		}
 	}
 
-	proposing, cancel := context.WithTimeout(ctx, CommitWithin)
+	proposing, cancel := context.WithTimeout(ctx, term.CommitWithin)
 	defer cancel()
 	res, err := c.Log.Propose(proposing, back)
 	switch {

@@ -1,4 +1,4 @@
-package leader
+package control
 
 import (
 	"cmp"
@@ -267,8 +267,8 @@ func (t *trial) chooseFirst(r manifest.Rollout, gateways []Gateway, upTo manifes
 	}
 
 	first := slices.MinFunc(fit, func(a, b Gateway) int {
-		return cmp.Or(lastIf(a.awaitsWriter)-lastIf(b.awaitsWriter),
-			cmp.Compare(t.authored(b.ID), t.authored(a.ID)), lastIf(a.drained)-lastIf(b.drained), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(lists.LastIf(a.awaitsWriter)-lists.LastIf(b.awaitsWriter),
+			cmp.Compare(t.authored(b.ID), t.authored(a.ID)), lists.LastIf(a.drained)-lists.LastIf(b.drained), cmp.Compare(a.Name, b.Name))
 	})
 	return RolloutStep{Action: machine.RolloutRelease, Nodes: []string{first.ID}, upTo: upTo}
 }

@@ -1,4 +1,4 @@
-package leader
+package control
 
 import (
 	"context"
@@ -23,7 +23,7 @@ import (
 type rolloutFixture struct {
 	*RolloutControl
 	t     *testing.T
-	log   *targetsInLog
+	log   *leaderLog
 	at    time.Time
 	since time.Time
 	seq   uint64
@@ -33,7 +33,7 @@ type rolloutFixture struct {
 }
 
 func newRolloutFixture(t *testing.T) *rolloutFixture {
-	b := &rolloutFixture{t: t, at: time.Unix(1000, 0), log: &targetsInLog{Machine: machine.NewMachine()}, sick: map[string]string{},
+	b := &rolloutFixture{t: t, at: time.Unix(1000, 0), log: &leaderLog{Machine: machine.NewMachine()}, sick: map[string]string{},
 		away: map[string]bool{}}
 	b.says = map[string][]*pb.TreeState{}
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
@@ -214,7 +214,7 @@ func TestRolloutOfTheFirstFiles(t *testing.T) {
 
 // lastCommand is a log that only keeps the last command.
 type lastCommand struct {
-	*targetsInLog
+	*leaderLog
 	got *pb.Command
 }
 
