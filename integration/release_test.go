@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // newestFormat is the newest format of the log that the program under test understands.
-const newestFormat = logformat.Max
+const newestFormat = machine.MaxFormat
 
 // The last release is the only earlier program that works with this one. testdata/releases has what the others stored.
 const (

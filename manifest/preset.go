@@ -3,8 +3,6 @@ package manifest
 import (
 	"maps"
 	"slices"
-
-	kindpresets "github.com/gatesync/gatesync/internal/base/presets"
 )
 
 // preset holds the rules for one kind of gateway.
@@ -19,7 +17,7 @@ type preset struct {
 // presets returns the presets by name. A kind of gateway may bring one, which replaces none of builtIn.
 func presets() map[string]preset {
 	all := builtIn()
-	for name, brought := range kindpresets.All() {
+	for name, brought := range kindPresets {
 		if _, taken := all[name]; !taken {
 			all[name] = presetOf(brought)
 		}
@@ -27,7 +25,7 @@ func presets() map[string]preset {
 	return all
 }
 
-func presetOf(brought kindpresets.Preset) preset {
+func presetOf(brought KindPreset) preset {
 	p := preset{ignores: brought.Ignores, unpacks: brought.UnpacksWARs}
 	if brought.Rank != nil {
 		p.order.rank = func(path Path) int { return brought.Rank(string(path)) }

@@ -16,7 +16,7 @@ import (
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -191,7 +191,7 @@ func testAUsedTokenMakesNobodyElsesCertificate(t testing.TB) {
 		defer conn.Close()
 		_, err = pb.NewJoinClient(conn).Join(t.Context(), &pb.JoinRequest{
 			TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), CsrDer: csr, Name: "gw2", Address: "127.0.0.1:1",
-			Store: "s-1", ClockNs: time.Now().UnixNano(), Format: logformat.Max, Trees: []string{"server"},
+			Store: "s-1", ClockNs: time.Now().UnixNano(), Format: machine.MaxFormat, Trees: []string{"server"},
 		})
 		return err
 	}

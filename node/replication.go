@@ -14,7 +14,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/trees/content"
 	"github.com/gatesync/gatesync/internal/trees/locks"
-	"github.com/gatesync/gatesync/internal/trees/opener"
 	"github.com/gatesync/gatesync/internal/trees/relocate"
 	"github.com/gatesync/gatesync/internal/trees/samedeletion"
 	"github.com/gatesync/gatesync/internal/trees/standby"
@@ -26,7 +25,7 @@ import (
 type replication struct {
 	*membership
 	supervisors *tree.Group
-	counted     *opener.CountedLog
+	counted     *countedLog
 	deletions   *samedeletion.Watcher
 	carrier     *content.Carrier
 	keeper      *content.Keeper
@@ -41,7 +40,7 @@ type replication struct {
 
 func (n *replication) open() {
 	n.deletions = &samedeletion.Watcher{Self: n.file.Node, Trees: n.trees, Peers: n.peers, Log: n.log, Dial: n.server, Logger: n.logger}
-	n.counted = opener.NewCountedLog(n.log)
+	n.counted = newCountedLog(n.log)
 	n.carrier = n.newCarrier()
 	n.keeper = &content.Keeper{Log: n.log, Blobs: n.blobs.Store, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming,
 		Abandoned: n.carrier.Abandoned, Dropped: n.blobs.Dropped, Work: &n.work, Received: n.push.Received, Logger: n.logger}

@@ -11,7 +11,7 @@ import (
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -81,7 +81,7 @@ func (d retiredDisk) askToReturnWith(identity *transport.Identity, to *gateway, 
 	}
 
 	_, err = pb.NewReturnClient(conn).Return(d.t.Context(), &pb.ReturnRequest{
-		Member:          &pb.Member{Id: string(id), Name: "other", Address: "127.0.0.1:1", Store: "s", Format: logformat.Max},
+		Member:          &pb.Member{Id: string(id), Name: "other", Address: "127.0.0.1:1", Store: "s", Format: machine.MaxFormat},
 		CertificatesDer: identity.Chain(), CsrDer: csr, Incarnation: uint64(d.file.CurrentIncarnation()),
 	})
 	return errors.Join(err, conn.Close())
@@ -100,7 +100,7 @@ func keyedTrio(t testing.TB) (g [3]*gateway, ids [3]cluster.NodeID) {
 	for i, n := range g {
 		eventually(t, func() error {
 			s, err := n.status()
-			if err == nil && s.Format.Active < logformat.MemberKeys {
+			if err == nil && s.Format.Active < machine.MemberKeysFormat {
 				err = fmt.Errorf("format %d", s.Format.Active)
 			}
 			return err

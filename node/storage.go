@@ -27,10 +27,9 @@ import (
 	"github.com/gatesync/gatesync/internal/members/peers"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/internal/trees/content"
-	"github.com/gatesync/gatesync/internal/trees/opener"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/transport/minversion"
 )
@@ -45,7 +44,7 @@ type storage struct {
 	lock          *os.File
 	presence      *datadir.Presence // of the data directory
 	apart         *datadir.OverlapGuard
-	ahead         opener.Ahead
+	ahead         recordsAhead
 	identity      *transport.Identity
 	book          *peers.Book
 	seen          *peers.Seen
@@ -81,7 +80,7 @@ func (n *storage) open() (err error) {
 		return err
 	}
 	n.cfg.Name = n.file.NameFor(n.cfg.Name)
-	n.ahead = opener.ReadAhead(n.cfg, n.opts.Host.BootID())
+	n.ahead = readAhead(n.cfg, n.opts.Host.BootID())
 	n.onClose(n.ahead.Close)
 	n.settings = newSettings(n.cfg, n.opts.Settings)
 	n.cfg.Trees = nil // only the settings know them
@@ -213,14 +212,14 @@ func (n *storage) listen(instance transport.Instance) (err error) {
 	cfg := transport.Config{
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.mayConnect, Lookup: n.members.Lookup, Log: n.logger,
-		Formats:  transport.Formats{Knows: logformat.Max, Oldest: minversion.Format, Active: n.format.Active, Outdated: n.format.Outdated},
+		Formats:  transport.Formats{Knows: machine.MaxFormat, Oldest: minversion.Format, Active: n.format.Active, Outdated: n.format.Outdated},
 		Instance: instance, Instances: n.instances, Refused: n.lineage.Refused, Proof: n.life.Proof, Outsider: n.lineage.Outsider,
 		MemoryBudget: n.memory.budget.budget, Compare: n.lineage.Compare, Arbiter: &n.lineage, Host: n.opts.Host,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
 	}
 	if !n.cfg.TLS.Own() { // an own PKI may change a node's key, and no disk has the key of its CA
 		cfg.KeyOf = n.members.KeyOf
-		if n.began.Format >= logformat.MemberKeys {
+		if n.began.Format >= machine.MemberKeysFormat {
 			cfg.Postponed = n.members.Postponed
 		}
 	}
@@ -323,7 +322,7 @@ func (n *storage) self() cluster.Member {
 	}
 	return cluster.Member{
 		ID: n.file.Node, Name: n.file.Name, Address: n.file.Address, Store: n.blobs.ID(), Epoch: n.file.Epoch,
-		Format: logformat.Max, Witness: len(n.settings.current().Trees) == 0, Role: role, Key: key,
+		Format: machine.MaxFormat, Witness: len(n.settings.current().Trees) == 0, Role: role, Key: key,
 	}
 }
 

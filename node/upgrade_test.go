@@ -12,7 +12,6 @@ import (
 	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -31,7 +30,7 @@ func TestPromise_OwnTree_DowngradeIsRefusedAtTheStart(t *testing.T) {
 	if err := n.log.Barrier(t.Context()); err != nil { // until it leads
 		t.Fatal(err)
 	}
-	_, _, err = n.log.ApplyLocal(t.Context(), &pb.Command{Format: logformat.Max + 1, Do: &pb.Command_Noop{Noop: &pb.Noop{}}})
+	_, _, err = n.log.ApplyLocal(t.Context(), &pb.Command{Format: machine.MaxFormat + 1, Do: &pb.Command_Noop{Noop: &pb.Noop{}}})
 	if err := errors.Join(err, n.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // errCut says that a test has broken the connection.
@@ -129,7 +129,7 @@ func TestAFollowerIsFedAndProposes(t *testing.T) {
 	}
 	c.await(two, "has caught up", two.CaughtUp)
 	c.await(two, "a leader, and a quorum", func() bool { _, ok := two.Leader(); return ok && two.Quorum() })
-	c.do(stores[0], putMember("f-2", logformat.Max))
+	c.do(stores[0], putMember("f-2", machine.MaxFormat))
 	if r := c.mkdir(two, "from-below"); r.Revision == 0 {
 		t.Fatalf("%+v", r)
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -159,7 +158,7 @@ func TestPromise_Available_AFollowerKeepsNoVote(t *testing.T) {
 	c := newTestCluster(t)
 	stores := c.found(3)
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		c.do(stores[0], putMember(id, logformat.Max))
+		c.do(stores[0], putMember(id, machine.MaxFormat))
 	}
 	c.do(stores[0], raiseFormat(machine.FollowersFormat))
 	c.do(stores[0], &pb.Command{Format: machine.Format, Do: &pb.Command_SetRole{SetRole: &pb.SetRole{Id: "n-3", Role: "follower"}}})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -34,7 +33,7 @@ func Peek(dir string) (Peeked, error) {
 	if err := readLog(dir, func(d *disk) error { return outlineLog(o, d, through) }); err != nil {
 		return Peeked{}, err
 	}
-	if o.Format() > logformat.Max {
+	if o.Format() > machine.MaxFormat {
 		return Peeked{}, &machine.NewerError{What: "the log in " + dir, Format: o.Format()}
 	}
 	return Peeked{Format: o.Format(), Authorities: o.Authorities(), Removed: o.Removed()}, nil

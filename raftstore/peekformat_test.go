@@ -14,7 +14,6 @@ import (
 
 	"github.com/gatesync/gatesync/internal/store/records"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -52,7 +51,7 @@ func TestPeekRefusesANewerLogAndChangesNothing(t *testing.T) {
 		}
 	}
 	// The machine has refused this raise, so the node can still read the log.
-	store(raiseFormat(logformat.Max + 1))
+	store(raiseFormat(machine.MaxFormat + 1))
 	if err := disk.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -62,13 +61,13 @@ func TestPeekRefusesANewerLogAndChangesNothing(t *testing.T) {
 	if disk, err = openDisk(dir); err != nil {
 		t.Fatal(err)
 	}
-	store(&pb.Command{Format: logformat.Max + 1, Do: &pb.Command_Noop{Noop: &pb.Noop{}}})
+	store(&pb.Command{Format: machine.MaxFormat + 1, Do: &pb.Command_Noop{Noop: &pb.Noop{}}})
 	if err := disk.Close(); err != nil {
 		t.Fatal(err)
 	}
 	before := sums(t, dir)
 	var newer *machine.NewerError
-	if _, err := Peek(dir); !errors.As(err, &newer) || newer.Format != logformat.Max+1 {
+	if _, err := Peek(dir); !errors.As(err, &newer) || newer.Format != machine.MaxFormat+1 {
 		t.Fatalf("the log: %v", err)
 	}
 	if after := sums(t, dir); after != before {
@@ -88,7 +87,7 @@ type newerSnapshot struct{}
 
 func (newerSnapshot) WriteTo(out io.Writer) (int64, error) {
 	w := records.NewWriter(out, 1<<10)
-	_ = w.Put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Header{Header: &pb.SnapshotHeader{Format: logformat.Max + 1}}})
+	_ = w.Put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Header{Header: &pb.SnapshotHeader{Format: machine.MaxFormat + 1}}})
 	n, digest := w.Sum()
 	_ = w.Put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Trailer{Trailer: &pb.SnapshotTrailer{Records: n, Digest: digest[:]}}})
 	return w.Finish()
@@ -120,14 +119,14 @@ func TestStoreTellsThatItIsOutdated(t *testing.T) {
 	s := c.found(1)[0]
 	c.leader([]*Store{s})
 	m := member("n-1")
-	m.Format, m.Epoch = logformat.Max+1, m.Epoch+1
+	m.Format, m.Epoch = machine.MaxFormat+1, m.Epoch+1
 	c.do(s, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: machine.FromMember(m)}}})
-	if _, err := s.Do(c.ctx(), raiseFormat(logformat.Max+1)); err != nil {
+	if _, err := s.Do(c.ctx(), raiseFormat(machine.MaxFormat+1)); err != nil {
 		t.Fatal(err)
 	}
 	select {
 	case n := <-s.Outdated():
-		if n != logformat.Max+1 {
+		if n != machine.MaxFormat+1 {
 			t.Fatalf("told of format %d", n)
 		}
 	case <-c.ctx().Done():
@@ -148,7 +147,7 @@ func TestStoreTellsThatItIsOutdated(t *testing.T) {
 // behind it.
 func TestPeekKnowsWhoWasRemoved(t *testing.T) {
 	t.Parallel()
-	m := machineAfter(t, putMember("n-1", logformat.Max), putMember("n-2", logformat.Max), removeMember("n-2"))
+	m := machineAfter(t, putMember("n-1", machine.MaxFormat), putMember("n-2", machine.MaxFormat), removeMember("n-2"))
 	dir := t.TempDir()
 	putSnapshot(t, dir, 9, m.Freeze())
 	disk, err := openDisk(dir)

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // This file lets a start read its snapshot only once, because a node that runs from cron starts all the time.
@@ -168,7 +168,7 @@ func (s *snapshots) restoreNewest(f *fsm, brief bool) *raft.SnapshotMeta {
 	whole := io.NopCloser(io.MultiReader(bytes.NewReader(newest.verified), newest.rest))
 	if brief {
 		setAside := func(why error) { s.setAside(newest.meta.ID, why) }
-		whole = logformat.OwnSnapshot{ReadCloser: whole, Reopen: newest.reopen, SetAside: setAside}
+		whole = machine.OwnSnapshot{ReadCloser: whole, Reopen: newest.reopen, SetAside: setAside}
 	}
 	if f.Restore(whole) != nil {
 		return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // maxShellOutput is how much a login shell may print before the target answers.
@@ -123,7 +123,7 @@ func hello(l *link, o Options, from *pb.PushSender) (*pb.PushWelcome, error) {
 		Unmarked: o.Unmarked, MakeParents: o.MakeParents, WaitMillis: uint64(max(0, o.WaitFor.Milliseconds())),
 		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges, RootUmask: o.RootUmask,
 		Rules: offeredRules(o, o.RulesOf), SourceRules: offeredRules(o, o.sourceRulesOf), Sender: from,
-		DeleteChosen: o.DeleteChosen, Format: logformat.Max,
+		DeleteChosen: o.DeleteChosen, Format: machine.MaxFormat,
 	})
 	var w pb.PushWelcome
 	if rerr := l.expect(frameWelcome, &w); rerr != nil { // a refusal explains more than a broken pipe

@@ -23,7 +23,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
@@ -155,7 +155,7 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 		hello.Unmarked = hello.GetUnmarked() || r.cfg.Subdirectory
 	}
 	welcome := &pb.PushWelcome{
-		Protocol: protocol, Version: r.cfg.Version, Format: logformat.Max,
+		Protocol: protocol, Version: r.cfg.Version, Format: machine.MaxFormat,
 		// A pusher of 1.5.0 reads these.
 		LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true, TakesRules: true, TakesCopy: true, SparesIgnored: true,
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -218,7 +217,7 @@ func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 		Unmarked: k.u.cfg.Unmarked != nil && k.u.cfg.Unmarked(), successors: map[string]string{},
 	}
 	for _, t := range k.u.cfg.Log.Trees() {
-		o.successors[t.Name] = strings.TrimPrefix(t.ID, logformat.FirstTreeID(t.ID))
+		o.successors[t.Name] = strings.TrimPrefix(t.ID, manifest.FirstTreeID(t.ID))
 	}
 	if k.u.cfg.Rules != nil {
 		o.TreeRules = k.u.cfg.Rules()

@@ -12,7 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/fallback/target"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // withoutFormat is a stream on which neither greeting names its log format, as up to 1.5.0.
@@ -39,7 +39,7 @@ func (w withoutFormat) Read(b []byte) (int, error) {
 }
 
 func TestEachEndOfAPushRefusesAnOlderProgram(t *testing.T) {
-	field, err := proto.Marshal(&pb.PushHello{Format: logformat.Max})
+	field, err := proto.Marshal(&pb.PushHello{Format: machine.MaxFormat})
 	must(t, err)
 
 	for name, c := range map[string]struct {

@@ -8,7 +8,6 @@ import (
 	"github.com/gatesync/gatesync/internal/rollout/planner"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -115,7 +114,7 @@ func (w *world) newNode() *node {
 func (n *node) announcement() *pb.Command {
 	m := &pb.Member{Id: n.id, Name: n.id, Store: n.store.id, AddressEpoch: n.epoch}
 	if n.w.opt.needsNewestFormat() {
-		m.Format = logformat.Max
+		m.Format = machine.MaxFormat
 	}
 	return command(&pb.Command{TimeNs: n.wall(), Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: m}}})
 }

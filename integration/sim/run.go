@@ -6,7 +6,7 @@ import (
 	"time"
 
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 const (
@@ -75,7 +75,7 @@ func (w *world) createCluster() {
 	}
 	if w.opt.needsNewestFormat() {
 		w.startLockRuns()
-		w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: logformat.Max}}})})
+		w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.MaxFormat}}})})
 		w.decidePauses()
 	}
 	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_PutTree{PutTree: &pb.PutTree{Name: treeName, Id: "t-sim", Generation: 1}}})})

@@ -23,7 +23,7 @@ import (
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -130,7 +130,7 @@ func (s *clusterService) apply(ctx context.Context, cmd *pb.Command) (*pb.Propos
 func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 	var author string
 	switch {
-	case cmd.GetFormat() == 0 || cmd.GetFormat() > logformat.Max || cmd.GetDo() == nil:
+	case cmd.GetFormat() == 0 || cmd.GetFormat() > machine.MaxFormat || cmd.GetDo() == nil:
 		// Every machine would refuse the command, so it does not get into the log.
 		return invalid("%s proposes a command of format %d that this version does not know", caller, cmd.GetFormat())
 	case cmd.GetPropose() != nil:

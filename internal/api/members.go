@@ -14,7 +14,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // roleChangeTimeout bounds a change of the membership for which a person waits. It leaves time to
@@ -128,7 +128,7 @@ func (s *localService) removable(ctx context.Context, node string) (cluster.Memb
 		return m, err
 	}
 	for _, f := range slices.Backward(s.cfg.Log.Forgotten()) {
-		if named(f, []string{node}) && s.cfg.Log.Format() >= logformat.MemberKeys {
+		if named(f, []string{node}) && s.cfg.Log.Format() >= machine.MemberKeysFormat {
 			return f, nil
 		}
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/base/presets"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/host/workers"
 	"github.com/gatesync/gatesync/internal/kinds/haproxy"
@@ -26,19 +25,19 @@ var known = withPresets(
 
 // withPresets gives the presets of the kinds to package manifest, and returns the kinds.
 func withPresets(gateways ...kind.Gateway) []kind.Gateway {
-	all := map[string]presets.Preset{}
+	all := map[string]manifest.KindPreset{}
 	for _, gateway := range gateways {
 		all[gateway.Name()] = presetOf(gateway)
 	}
-	presets.Fix(all)
+	manifest.SetKindPresets(all)
 	return gateways
 }
 
-func presetOf(gateway kind.Gateway) presets.Preset {
+func presetOf(gateway kind.Gateway) manifest.KindPreset {
 	if own := gateway.Traits().Preset; own != nil {
 		return *own
 	}
-	return presets.Preset{Ignores: manifest.EditorFiles()}
+	return manifest.KindPreset{Ignores: manifest.EditorFiles()}
 }
 
 // allOf returns the kinds that implement an interface.

@@ -10,7 +10,7 @@ import (
 	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport/pair"
 )
 
@@ -31,7 +31,7 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 	return &pb.NodeState{
 		Voters: known.voters, VotersIndex: known.index,
 		LogTerm: term, LogApplied: through, LogLast: last, Trusts: r.Identity.Trusted(), Issuer: issuer,
-		Id: string(r.File.Node), ClusterId: r.File.Cluster, Version: r.Version, Format: logformat.Max,
+		Id: string(r.File.Node), ClusterId: r.File.Cluster, Version: r.Version, Format: machine.MaxFormat,
 		Store: r.Blobs.ID(), Revision: uint64(r.Log.Revision()), Applied: uint64(applied), ClockNs: time.Now().UnixNano(),
 		Leader: string(leader), Raft: !r.Role.SavedAsObserver(), Visit: r.visits(), ResyncOnly: r.resyncOnly(),
 		Trees:   r.Deletions.Announce(r.Trees.States()),

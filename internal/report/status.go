@@ -18,7 +18,6 @@ import (
 	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -346,7 +345,7 @@ func (r *Report) raftState() string {
 }
 
 func (r *Report) formatStatus() status.FormatStatus {
-	s := status.FormatStatus{Active: r.Log.Format(), Newest: logformat.Max}
+	s := status.FormatStatus{Active: r.Log.Format(), Newest: machine.MaxFormat}
 	_, waits := leader.NextFormat(s.Active, s.Newest, r.Log.Members())
 	s.Waits = lists.Map(waits, func(m cluster.Member) string { return m.Name })
 	slices.Sort(s.Waits)

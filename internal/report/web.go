@@ -7,7 +7,7 @@ import (
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/internal/web"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // State implements web.Source. Unlike status it costs nothing per file.
@@ -24,7 +24,7 @@ func (r *Report) State() web.State {
 		Revision: uint64(r.Log.Revision()), Quorum: r.Log.Quorum(), Ready: len(r.withHandover(r.judge(answers)).Unready) == 0,
 		Raft: r.raftState(), CertificateExpires: ends, CAExpires: caEnds,
 		NotifyFailing: r.NotifyFailure != nil && r.NotifyFailure() != "",
-		Format:        r.Log.Format(), NewestFormat: logformat.Max, Proposals: r.Proposals(),
+		Format:        r.Log.Format(), NewestFormat: machine.MaxFormat, Proposals: r.Proposals(),
 		Blobs: web.Blobs{Count: blobs.Blobs, Bytes: blobs.Bytes, Disk: blobs.Disk,
 			Hashed:  r.Blobs.Hashed(),
 			Corrupt: r.Blobs.Corrupt(), Mended: r.Repair.BroughtBack(), Lost: len(r.Repair.Lost()), Scrubbed: scrubbed, Scrubs: scrubs},

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport/minversion"
 )
 
@@ -22,7 +22,7 @@ type ProgramServer struct {
 
 // Version implements pb.ProgramServer.
 func (p ProgramServer) Version(context.Context, *pb.VersionRequest) (*pb.VersionResponse, error) {
-	return &pb.VersionResponse{Version: p.Number, Format: logformat.Max}, nil
+	return &pb.VersionResponse{Version: p.Number, Format: machine.MaxFormat}, nil
 }
 
 // checkVersion returns a *minversion.Error if the daemon is too old.

@@ -17,7 +17,7 @@ import (
 	"github.com/gatesync/gatesync/internal/trees/content"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -100,7 +100,7 @@ func InitWithSecret(_ context.Context, cfg config.Config, secret transport.Secre
 		&pb.InitCluster{ClusterId: made.Cluster, CaCertPem: caPEM, CaKeyPem: caKey},
 		cluster.Member{
 			ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Role: cluster.Voter,
-			Joined: time.Now().UnixNano(), Epoch: 1, Format: logformat.Max,
+			Joined: time.Now().UnixNano(), Epoch: 1, Format: machine.MaxFormat,
 		}, more)
 	if err != nil {
 		return made, fmt.Errorf("begin the cluster's log: %w", err)

@@ -17,7 +17,7 @@ import (
 	"github.com/gatesync/gatesync/internal/members/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -199,7 +199,7 @@ func joinRequest(cfg config.Config, tok transport.Token, j datadir.Joining, root
 	}
 	req := &pb.JoinRequest{
 		TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), Name: cfg.Name, Address: addr,
-		ClockNs: o.now().UnixNano(), Version: o.Version, Format: logformat.Max, RootClusters: roots, Follower: o.Follower,
+		ClockNs: o.now().UnixNano(), Version: o.Version, Format: machine.MaxFormat, RootClusters: roots, Follower: o.Follower,
 	}
 	req.Trees = lists.Map(cfg.Trees, func(t config.Tree) string { return t.Name })
 	if cfg.TLS.Own() {

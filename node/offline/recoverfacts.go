@@ -19,7 +19,6 @@ import (
 	"github.com/gatesync/gatesync/internal/members/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -221,7 +220,7 @@ func (r *Recovery) state(ctx context.Context) *pb.NodeState {
 		return r.running.State(ctx)
 	}
 	return &pb.NodeState{
-		Id: string(r.file.Node), ClusterId: r.file.Cluster, Visit: true, ClockNs: time.Now().UnixNano(), Format: logformat.Max,
+		Id: string(r.file.Node), ClusterId: r.file.Cluster, Visit: true, ClockNs: time.Now().UnixNano(), Format: machine.MaxFormat,
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/trees/content"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -92,7 +91,7 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	former := lists.Map(seated, func(m cluster.Member) string { return m.Address })
 	next := state.Machine.Incarnation().Next()
 	now := time.Now().UnixNano()
-	founder := cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Joined: now, Epoch: 1, Format: logformat.Max}
+	founder := cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Joined: now, Epoch: 1, Format: machine.MaxFormat}
 	start := &pb.IncarnationStart{Incarnation: uint64(next), Cause: pb.IncarnationStart_BACKUP, Founder: string(made.Node)}
 	if err := state.Machine.Branch(start, machine.FromMember(founder), now); err != nil {
 		return made, sum, err

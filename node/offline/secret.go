@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -55,5 +55,5 @@ func secretCommands(secret transport.Secret, clusterID string) ([]*pb.Command, e
 		return nil, err
 	}
 	put := &pb.PutSecret{JoinKey: v.JoinKey, MemberKey: v.MemberKey}
-	return []*pb.Command{{Format: logformat.Max, Do: &pb.Command_PutSecret{PutSecret: put}}}, nil
+	return []*pb.Command{{Format: machine.MaxFormat, Do: &pb.Command_PutSecret{PutSecret: put}}}, nil
 }

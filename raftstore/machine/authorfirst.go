@@ -8,7 +8,6 @@ import (
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // authorFirstFormat is the format from which a rollout can have RolloutRules.AuthorFirst. In older formats
@@ -23,7 +22,7 @@ func (s *state) wasEmpty(t *tree) bool {
 
 // releaseLimit returns the revision up to which a release goes. Only the gateway that goes first can get less than the newest.
 func (s *state) releaseLimit(r manifest.Rollout, asked manifest.Revision) manifest.Revision {
-	if r.Rules.AuthorFirst && (len(r.Nodes) == 0 || s.has(logformat.Retries)) && asked > r.Base {
+	if r.Rules.AuthorFirst && (len(r.Nodes) == 0 || s.has(RetriesFormat)) && asked > r.Base {
 		return min(asked, r.Newest)
 	}
 	return r.Newest
@@ -49,7 +48,7 @@ func (s *state) pass(t *tree, upTo manifest.Revision) *pb.Outcome {
 // nextSlot releases the next edits of a rollout to their author, if no gateway tries anything.
 func (s *state) nextSlot(t *tree) {
 	r := t.rollout
-	if r == nil || len(r.Nodes) > 0 || r.State != manifest.RolloutRunning || !s.has(logformat.Retries) {
+	if r == nil || len(r.Nodes) > 0 || r.State != manifest.RolloutRunning || !s.has(RetriesFormat) {
 		return
 	}
 	history, _ := s.since(r.Base)

@@ -6,13 +6,12 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func TestMachineFollowers(t *testing.T) {
 	m := founded()
 	joins := func(id string) { // as a joiner asks for it
-		c := knowing(id, logformat.Max)
+		c := knowing(id, MaxFormat)
 		c.GetPutMember().Member.Follower = true
 		mustDo(t, m, c)
 	}
@@ -35,13 +34,13 @@ func TestMachineFollowers(t *testing.T) {
 		t.Errorf("before the format: %v", got)
 	}
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
 	mustDo(t, m, raise(FollowersFormat))
 	is("n-4", "")
 	joins("n-5")
 	is("n-5", cluster.Follower)
-	mustDo(t, m, knowing("n-5", logformat.Max)) // its own announcement does not name its role
+	mustDo(t, m, knowing("n-5", MaxFormat)) // its own announcement does not name its role
 	is("n-5", cluster.Follower)
 	joins("n-4") // a member cannot become an observer in this way
 	is("n-4", "")

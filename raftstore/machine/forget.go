@@ -6,7 +6,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // A member that leaves, or is silent for long, is forgotten. The state keeps only the id, the name and
@@ -47,7 +46,7 @@ func (s *state) forgetMember(f *pb.ForgetMember) *pb.Outcome {
 
 // rememberKey records the key with which a member that goes may return.
 func (s *state) rememberKey(m *pb.Member) {
-	if s.ownPKI() || !s.has(logformat.MemberKeys) {
+	if s.ownPKI() || !s.has(MemberKeysFormat) {
 		return
 	}
 	kept := append(slices.Clone(s.forgotten), &pb.Member{Id: m.GetId(), Name: m.GetName(), Key: m.GetKey()})
@@ -70,7 +69,7 @@ func (m *Machine) Forgotten() []cluster.Member {
 func (m *Machine) MayReturn(id cluster.NodeID, key string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.ownPKI() || !m.has(logformat.MemberKeys) {
+	if m.ownPKI() || !m.has(MemberKeysFormat) {
 		return true
 	}
 	if f := m.findForgotten(string(id)); f != nil {

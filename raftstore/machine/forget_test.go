@@ -7,7 +7,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func forgetting(id string) *pb.Command {
@@ -15,7 +14,7 @@ func forgetting(id string) *pb.Command {
 }
 
 func readmitting(id string) *pb.Command {
-	m := knowing(id, logformat.Max).GetPutMember().GetMember()
+	m := knowing(id, MaxFormat).GetPutMember().GetMember()
 	return &pb.Command{Format: Format, Do: &pb.Command_ReadmitMember{ReadmitMember: &pb.ReadmitMember{Member: m}}}
 }
 
@@ -28,7 +27,7 @@ func forgetful(t *testing.T, caKey string) *Machine {
 	wantCode(t, m.Apply(forgetting("n-3")), CodeFormat)
 	wantCode(t, m.Apply(readmitting("n-4")), CodeFormat)
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
 	mustDo(t, m, raise(UnattendedFormat))
 	return m
@@ -42,7 +41,7 @@ func TestForgottenMembersLeaveNothingBehind(t *testing.T) {
 	before := snapshotOf(t, m)
 	for i := range 100 {
 		id := fmt.Sprint("n-new", i)
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 		mustDo(t, m, forgetting(id))
 		mustDo(t, m, forgetting(id))
 	}
@@ -69,7 +68,7 @@ func TestOnlyForgottenMembersAreReadmitted(t *testing.T) {
 func TestAnOwnPKIReadmitsOnlyTheLatestForgottenMembers(t *testing.T) {
 	m := forgetful(t, "")
 	for i := range maxForgotten + 1 {
-		mustDo(t, m, knowing(fmt.Sprint("n-new", i), logformat.Max))
+		mustDo(t, m, knowing(fmt.Sprint("n-new", i), MaxFormat))
 		mustDo(t, m, forgetting(fmt.Sprint("n-new", i)))
 	}
 	m = restored(t, snapshotOf(t, m))
@@ -79,7 +78,7 @@ func TestAnOwnPKIReadmitsOnlyTheLatestForgottenMembers(t *testing.T) {
 }
 
 func withKey(id, key string) *pb.Command {
-	cmd := knowing(id, logformat.Max)
+	cmd := knowing(id, MaxFormat)
 	cmd.GetPutMember().GetMember().Key = key
 	return cmd
 }
@@ -91,7 +90,7 @@ func TestAMemberKeepsItsFirstKey(t *testing.T) {
 		t.Errorf("an earlier format has stored the key %q", got)
 	}
 
-	mustDo(t, m, raise(logformat.MemberKeys))
+	mustDo(t, m, raise(MemberKeysFormat))
 	mustDo(t, m, withKey("n-1", "first"))
 	mustDo(t, m, withKey("n-1", "second"))
 	if got := restored(t, snapshotOf(t, m)).Members()[0].Key; got != "first" {
@@ -101,7 +100,7 @@ func TestAMemberKeepsItsFirstKey(t *testing.T) {
 
 func TestTheLatestForgottenMembersMayReturnWithTheirKeys(t *testing.T) {
 	m := forgetful(t, "key")
-	mustDo(t, m, raise(logformat.MemberKeys))
+	mustDo(t, m, raise(MemberKeysFormat))
 	if !m.MayReturn("n-earlier", "any") {
 		t.Error("a node that an earlier format has forgotten is refused, although no retired disk is known")
 	}

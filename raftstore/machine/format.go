@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // Format is the first format of the log. Every log begins with it, and SetFormat
@@ -34,6 +33,22 @@ const AccessFormat = 7
 // treeLinkFormat is the format from which a link may lead into another tree.
 const treeLinkFormat = AccessFormat
 
+// CommitLocksFormat is the format from which a commit names the locks that its author's node held.
+const CommitLocksFormat = 8
+
+// RetriesFormat is the format from which a take-back commits innocent changes again, and a pass hands the slot to the next author.
+const RetriesFormat = 8
+
+// TreeEndsFormat is the format from which members name their trees, and a tree ends when its last node removes it.
+const TreeEndsFormat = 8
+
+// HandoverFormat is the format from which gateways leave the balancer for a release. From it on, fields say that a rollout
+// waits at its canary, and which releases a commit takes back alone.
+const HandoverFormat = 9
+
+// MemberKeysFormat is the format from which the log has the key of each member, and of the latest forgotten ones.
+const MemberKeysFormat = 10
+
 // feature is a change of the machine's behaviour. Its value is the number of the
 // format that introduces it.
 type feature uint32
@@ -48,7 +63,7 @@ type NewerError struct {
 
 func (e *NewerError) Error() string {
 	return fmt.Sprintf("%s is of format %d, this gatesync knows formats up to %d: "+
-		"install the version that the other members run, then start this node again; nothing was changed", e.What, e.Format, logformat.Max)
+		"install the version that the other members run, then start this node again; nothing was changed", e.What, e.Format, MaxFormat)
 }
 
 // setFormat raises the active format. It checks here, at the command's place in
@@ -67,9 +82,9 @@ func (m *Machine) setFormat(c *pb.SetFormat) *pb.Outcome {
 			return refuse(CodeFormat, "not every member understands format %d yet", to)
 		}
 	}
-	if to > logformat.Max {
+	if to > MaxFormat {
 		m.ahead = to
-		return refuse(CodeFormat, "the log was raised to format %d, this version knows %d; upgrade this node", to, logformat.Max)
+		return refuse(CodeFormat, "the log was raised to format %d, this version knows %d; upgrade this node", to, MaxFormat)
 	}
 	m.format = to
 	return accepted()

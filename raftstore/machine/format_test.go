@@ -10,7 +10,6 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func raise(to uint32) *pb.Command {
@@ -31,9 +30,9 @@ func TestPromise_Order_FormatRaisedOnlyWhenAllUnderstand(t *testing.T) {
 	wantCode(t, m.Apply(raise(0)), CodeMalformed)
 	wantCode(t, m.Apply(raise(Format)), Done)
 	for _, id := range []string{"n-1", "n-2"} {
-		mustDo(t, m, knowing(id, logformat.Max+1))
+		mustDo(t, m, knowing(id, MaxFormat+1))
 	}
-	wantCode(t, m.Apply(raise(logformat.Max+1)), CodeFormat) // n-3 has said nothing
+	wantCode(t, m.Apply(raise(MaxFormat+1)), CodeFormat) // n-3 has said nothing
 	if m.Ahead() != 0 || m.Format() != Format {
 		t.Fatalf("ahead %d, active %d", m.Ahead(), m.Format())
 	}
@@ -44,12 +43,12 @@ func TestPromise_Order_FormatRaisedOnlyWhenAllUnderstand(t *testing.T) {
 func TestPromise_Order_MachineStopsBeforeWhatItDoesNotKnow(t *testing.T) {
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max+1))
+		mustDo(t, m, knowing(id, MaxFormat+1))
 	}
 	mustCommit(t, m, changeset(1, manifest.PerPath, write("d", 0, dir)))
 	before := snapshotOf(t, m)
-	wantCode(t, m.Apply(raise(logformat.Max+1)), CodeFormat)
-	if m.Ahead() != logformat.Max+1 {
+	wantCode(t, m.Apply(raise(MaxFormat+1)), CodeFormat)
+	if m.Ahead() != MaxFormat+1 {
 		t.Fatalf("ahead %d", m.Ahead())
 	}
 	wantCode(t, m.Apply(propose(changeset(2, manifest.PerPath, write("e", 0, dir)))), CodeFormat)
@@ -59,14 +58,14 @@ func TestPromise_Order_MachineStopsBeforeWhatItDoesNotKnow(t *testing.T) {
 	}
 	// It also refuses a snapshot of that format.
 	newer := founded()
-	newer.format = logformat.Max + 1
+	newer.format = MaxFormat + 1
 	var buf bytes.Buffer
 	if _, err := newer.Freeze().WriteTo(&buf); err != nil {
 		t.Fatal(err)
 	}
 	var unknown *NewerError
 	err := NewMachine().Restore(&buf)
-	if !errors.As(err, &unknown) || unknown.Format != logformat.Max+1 || !strings.Contains(err.Error(), "install the version") {
+	if !errors.As(err, &unknown) || unknown.Format != MaxFormat+1 || !strings.Contains(err.Error(), "install the version") {
 		t.Fatalf("restore: %v", err)
 	}
 }
@@ -84,13 +83,13 @@ func TestSnapshotIsWrittenInTheActiveFormat(t *testing.T) {
 		t.Fatalf("format %d, the active one is %d", got, Format)
 	}
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
-	mustDo(t, m, raise(logformat.Max))
-	if got := header(snapshotOf(t, m)); got != logformat.Max {
-		t.Fatalf("format %d, the active one is %d", got, logformat.Max)
+	mustDo(t, m, raise(MaxFormat))
+	if got := header(snapshotOf(t, m)); got != MaxFormat {
+		t.Fatalf("format %d, the active one is %d", got, MaxFormat)
 	}
-	if got := restored(t, snapshotOf(t, m)).Format(); got != logformat.Max {
+	if got := restored(t, snapshotOf(t, m)).Format(); got != MaxFormat {
 		t.Fatalf("restored to format %d", got)
 	}
 }

@@ -10,14 +10,13 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // FuzzApply checks that no entry makes the machine panic, or brings it into a state that a snapshot
 // cannot carry.
 func FuzzApply(f *testing.F) {
 	for _, cmd := range []*pb.Command{
-		put("n-1"), addTree("server"), NewNoop(), raise(logformat.Max), raise(logformat.Max + 1), knowing("n-2", logformat.Max+1),
+		put("n-1"), addTree("server"), NewNoop(), raise(MaxFormat), raise(MaxFormat + 1), knowing("n-2", MaxFormat+1),
 		putCA("new"), useCA("new"), dropCA("new"), steer(RolloutRelease, "n-1"), steer(RolloutRevert),
 		{Format: Format, Do: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "c-1", CaCertPem: ca("old"), CaKeyPem: []byte("key")}}},
 		propose(changeset(1, manifest.Atomic, write("d", 0, dir), write("d/f", 0, file("1")))),

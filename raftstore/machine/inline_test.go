@@ -6,7 +6,6 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func TestPromise_NoLoss_OnlyTheRightContentReplacesReceipts(t *testing.T) {
@@ -17,7 +16,7 @@ func TestPromise_NoLoss_OnlyTheRightContentReplacesReceipts(t *testing.T) {
 	}
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
 	mustDo(t, m, raise(InlineFormat-1))
 	wantCode(t, m.Apply(propose(with(1, "onetwo"))), CodeReceipts) // as on a member of an older version

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // locksFormat is the format from which the log has locks.
@@ -57,7 +56,7 @@ func (m *Machine) Locks() []*pb.Lock {
 // locksOn returns manifest.Commit.Locks for a commit of a member.
 func (s *state) locksOn(member string) (holders map[string]string) {
 	for _, l := range s.locks {
-		if s.has(logformat.CommitLocks) && l.GetNode() == s.members[member].GetName() {
+		if s.has(CommitLocksFormat) && l.GetNode() == s.members[member].GetName() {
 			if holders == nil {
 				holders = map[string]string{}
 			}

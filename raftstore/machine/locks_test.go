@@ -6,14 +6,13 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func TestACommitNamesTheLocksOfItsNodeFromFormat8(t *testing.T) {
 	for format, want := range map[uint32]map[string]string{7: nil, 8: {"of-n-1": "run"}} {
 		m, members := founded(), []string{"n-1", "n-2", "n-3"}
 		for _, id := range members {
-			mustDo(t, m, knowing(id, logformat.Max))
+			mustDo(t, m, knowing(id, MaxFormat))
 		}
 		mustDo(t, m, raise(format))
 		for _, id := range members {

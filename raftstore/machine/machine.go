@@ -8,7 +8,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // Machine is the state that all nodes share, as of one place in the log. It is
@@ -86,7 +85,7 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ahead > 0 {
-		return refuse(CodeFormat, "the log is of format %d, this version knows %d; upgrade this node", m.ahead, logformat.Max)
+		return refuse(CodeFormat, "the log is of format %d, this version knows %d; upgrade this node", m.ahead, MaxFormat)
 	}
 	if f := cmd.GetFormat(); f == 0 || f > m.format {
 		return refuse(CodeFormat, "a command of format %d, the cluster's log is of format %d", f, m.format)

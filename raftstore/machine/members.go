@@ -11,7 +11,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // maxName bounds ids, names and addresses, in bytes.
@@ -85,7 +84,7 @@ func (s *state) admissible(m *pb.Member) *pb.Outcome {
 	if !validName(m.GetId()) || !validName(m.GetName()) || !validText(m.GetAddress()) || !validText(m.GetStore()) {
 		return refuse(CodeMalformed, "a member needs an id and a name of at most %d bytes", maxName)
 	}
-	if s.has(logformat.MemberKeys) && !validText(m.GetKey()) {
+	if s.has(MemberKeysFormat) && !validText(m.GetKey()) {
 		return refuse(CodeMalformed, "the digest of a member's key has at most %d bytes", maxName)
 	}
 	if knownTo(m) < s.format {
@@ -120,11 +119,11 @@ func (s *state) setMember(m *pb.Member, now int64) {
 		joined = now
 	}
 	trees := s.members[m.GetId()].GetTrees()
-	if trees == nil && s.has(logformat.TreeEnds) {
+	if trees == nil && s.has(TreeEndsFormat) {
 		trees = m.GetTrees() // of a joiner
 	}
 	key := s.members[m.GetId()].GetKey() // it never changes, because a renewal keeps the key
-	if key == "" && s.has(logformat.MemberKeys) {
+	if key == "" && s.has(MemberKeysFormat) {
 		key = m.GetKey()
 	}
 	s.members[m.GetId()] = &pb.Member{
@@ -166,7 +165,7 @@ func validWish(role string) bool {
 func (s *state) removeMember(r *pb.RemoveMember) *pb.Outcome {
 	id := r.GetId()
 	_, member := s.members[id]
-	forgotten := s.has(logformat.MemberKeys) && s.findForgotten(id) != nil
+	forgotten := s.has(MemberKeysFormat) && s.findForgotten(id) != nil
 	if !member && !forgotten {
 		if s.removed[id] {
 			return accepted()

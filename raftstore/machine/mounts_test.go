@@ -10,14 +10,13 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // mounted is a founded machine whose format supports mounts.
 func mounted(t testing.TB) *Machine {
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
 	mustDo(t, m, raise(uint32(mountsFormat)))
 	return m

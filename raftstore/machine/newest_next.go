@@ -6,9 +6,12 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
+// MaxFormat is the newest format that this build understands.
+const MaxFormat = 11
+
 // This is the next version of gatesync, as far as its tests need one: it
 // understands one format more, in which the machine does something visible. A
-// real next version does the same: it raises logformat.Max, gives what is new a name
+// real next version does the same: it raises MaxFormat, gives what is new a name
 // with the number of its format, and asks has wherever it matters. These lines
 // are then part of format.go.
 

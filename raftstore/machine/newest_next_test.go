@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // The next version behaves like the one before until an entry raises the format. After that entry
@@ -15,10 +14,10 @@ func TestNextVersionWaitsForTheActiveFormat(t *testing.T) {
 	m := founded()
 	mustCommit(t, m, changeset(1, manifest.PerPath, write("a", 0, dir)))
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
 	mustCommit(t, m, changeset(2, manifest.PerPath, write("b", 0, dir)))
-	mustDo(t, m, raise(logformat.Max))
+	mustDo(t, m, raise(MaxFormat))
 	m = restored(t, snapshotOf(t, m))
 	mustCommit(t, m, changeset(3, manifest.PerPath, write("c", 0, dir)))
 	for i, want := range []string{"[format 11]", "", ""} {

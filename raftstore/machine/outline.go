@@ -8,7 +8,6 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // Outline collects what a node must know of its log before it opens it: the
@@ -35,7 +34,7 @@ func (o *Outline) ReadSnapshot(in io.Reader) error {
 	return nil
 }
 
-// Format returns the active format. It may be newer than logformat.Max.
+// Format returns the active format. It may be newer than MaxFormat.
 func (o *Outline) Format() uint32 { return o.format }
 
 // Authorities returns the CAs of the cluster.
@@ -85,7 +84,7 @@ func outlined(data []byte) bool {
 		case 12, 16, 41, 42, 43: // RemoveMember, InitCluster and those of authorities
 			return true
 		case 1:
-			if v, n := protowire.ConsumeVarint(data); kind == protowire.VarintType && n > 0 && v > logformat.Max {
+			if v, n := protowire.ConsumeVarint(data); kind == protowire.VarintType && n > 0 && v > MaxFormat {
 				return true
 			}
 		}

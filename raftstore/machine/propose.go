@@ -9,7 +9,6 @@ import (
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/inline"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // maxMessage bounds the message of a changeset, in bytes.
@@ -55,7 +54,7 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 	if o := s.contentDurable(c, changes); o != nil {
 		return o
 	}
-	authorFirst := c.GetRollout().GetAuthorFirst() && t.nodes.Len() > 0 && s.has(logformat.Retries)
+	authorFirst := c.GetRollout().GetAuthorFirst() && t.nodes.Len() > 0 && s.has(RetriesFormat)
 	atomic := manifest.Mode(c.GetMode()) == manifest.Atomic
 	w := changesetApplier{nodes: t.nodes, revision: s.revision + 1, author: id.Node, refused: refused}
 	if atomic {
@@ -73,7 +72,7 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 		t.nodes, t.shared = w.nodes, nil
 		commit := s.worded(manifest.Commit{
 			Revision: w.revision, ID: id, Tree: c.GetTree(), Origin: originOf(c), Time: c.GetTimeNs(), Message: c.GetMessage(),
-			Unchecked: unchecked, Locks: s.locksOn(id.Node), AuthorFirst: authorFirst, Approved: c.GetApproved() && s.has(logformat.Retries),
+			Unchecked: unchecked, Locks: s.locksOn(id.Node), AuthorFirst: authorFirst, Approved: c.GetApproved() && s.has(RetriesFormat),
 		})
 		commit = s.withRelease(commit, c)
 		s.commit(commit, w.committed)

@@ -6,14 +6,13 @@ import (
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // This file has what the log records about releases from format 9 on.
 
 // withRelease returns a commit with what its changeset says about a release.
 func (s *state) withRelease(commit manifest.Commit, c *pb.Changeset) manifest.Commit {
-	if !s.has(logformat.Handover) {
+	if !s.has(HandoverFormat) {
 		return commit
 	}
 
@@ -41,7 +40,7 @@ func (s *state) undoesHandover(t *tree, c manifest.Commit) bool {
 
 // waits returns manifest.Rollout.Waits. In earlier formats, only the reason tells.
 func (s *state) waits(field bool, why string) bool {
-	if s.has(logformat.Handover) {
+	if s.has(HandoverFormat) {
 		return field
 	}
 	return takeback.IsWaitMessage(why)

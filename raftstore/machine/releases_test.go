@@ -9,7 +9,6 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // withRelease returns a machine of some format in which n-1 has proposed a change with a rollout.
@@ -17,7 +16,7 @@ func withRelease(t *testing.T, format uint32, describe func(*manifest.Changeset)
 	t.Helper()
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
 	mustDo(t, m, raise(format))
 
@@ -32,9 +31,9 @@ func TestTheAuthorOfAReleaseAwaitsItsTurn(t *testing.T) {
 		format           uint32
 		inPlace, reached bool
 	}{
-		"a publish":           {logformat.Handover, false, false},
-		"a deployment":        {logformat.Handover, true, true},
-		"in the older format": {logformat.Handover - 1, false, true},
+		"a publish":           {HandoverFormat, false, false},
+		"a deployment":        {HandoverFormat, true, true},
+		"in the older format": {HandoverFormat - 1, false, true},
 	} {
 		m := withRelease(t, c.format, func(set *manifest.Changeset) { set.Interrupts, set.InPlace = true, c.inPlace })
 		if view, _ := restored(t, snapshotOf(t, m)).View("server"); view.Rollout.Reached("n-1") != c.reached {
@@ -48,7 +47,7 @@ func TestOnlyTheNewFormatRecordsAReleaseInFields(t *testing.T) {
 		set.Interrupts, set.InPlace, set.Undoes = true, true, []manifest.Revision{7}
 	}
 
-	m := restored(t, snapshotOf(t, withRelease(t, logformat.Handover, describe)))
+	m := restored(t, snapshotOf(t, withRelease(t, HandoverFormat, describe)))
 	if c := m.History("server", 0, 1)[0]; !c.Interrupts || !slices.Equal(c.Undoes, []manifest.Revision{7}) {
 		t.Errorf("the commit is %+v", c)
 	}
@@ -56,14 +55,14 @@ func TestOnlyTheNewFormatRecordsAReleaseInFields(t *testing.T) {
 		t.Error("TookBack must find the take-back, and only after an earlier revision")
 	}
 
-	described, plain := withRelease(t, logformat.Handover-1, describe), withRelease(t, logformat.Handover-1, func(*manifest.Changeset) {})
+	described, plain := withRelease(t, HandoverFormat-1, describe), withRelease(t, HandoverFormat-1, func(*manifest.Changeset) {})
 	if !bytes.Equal(snapshotOf(t, described), snapshotOf(t, plain)) {
 		t.Error("the fields change a snapshot that an older version must read")
 	}
 }
 
 func TestATakeBackPassesOverTheNodesThatAwaitTheirTurn(t *testing.T) {
-	for _, format := range []uint32{logformat.Handover - 1, logformat.Handover} {
+	for _, format := range []uint32{HandoverFormat - 1, HandoverFormat} {
 		m := withRelease(t, format, func(*manifest.Changeset) {})
 		for _, cmd := range []*pb.Command{steer(RolloutRelease, "n-2"), steer(RolloutRevert, "n-1")} {
 			cmd.Format = format
@@ -71,7 +70,7 @@ func TestATakeBackPassesOverTheNodesThatAwaitTheirTurn(t *testing.T) {
 		}
 
 		view, _ := restored(t, snapshotOf(t, m)).View("server")
-		if waits := view.ReleasedTo("n-1") < view.Revision; waits != (format == logformat.Handover) || !view.Rollout.Reached("n-2") {
+		if waits := view.ReleasedTo("n-1") < view.Revision; waits != (format == HandoverFormat) || !view.Rollout.Reached("n-2") {
 			t.Errorf("format %d: the rollout is %+v", format, view.Rollout)
 		}
 	}
@@ -84,8 +83,8 @@ func TestAWaitLastsAsLongAsItsReason(t *testing.T) {
 		field, want bool
 	}
 	for format, decisions := range map[uint32][]decision{
-		logformat.Handover - 1: {{sentence, false, true}, {"another", true, false}},
-		logformat.Handover:     {{sentence, false, false}, {"refused", true, true}, {"refused", false, true}, {"", false, false}},
+		HandoverFormat - 1: {{sentence, false, true}, {"another", true, false}},
+		HandoverFormat:     {{sentence, false, false}, {"refused", true, true}, {"refused", false, true}, {"", false, false}},
 	} {
 		m := withRelease(t, format, func(*manifest.Changeset) {})
 		for _, d := range decisions {

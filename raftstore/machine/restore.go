@@ -14,7 +14,6 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // maxRecord bounds one record of a snapshot, in bytes. The largest is the commit
@@ -28,7 +27,7 @@ var ErrSnapshot = errors.New("unusable snapshot")
 // (ErrSnapshot), the machine does not change.
 func (m *Machine) Restore(in io.Reader) error {
 	fresh := stateRestorer{state: newState(), authors: manifest.Authors{}}
-	if own, isOwn := in.(logformat.OwnSnapshot); isOwn {
+	if own, isOwn := in.(OwnSnapshot); isOwn {
 		fresh.own = &own
 	}
 	if err := fresh.read(in); err != nil {
@@ -46,7 +45,7 @@ type stateRestorer struct {
 	state
 	tree    *tree // the tree of the nodes that follow
 	authors manifest.Authors
-	own     *logformat.OwnSnapshot // nil for any other
+	own     *OwnSnapshot // nil for any other
 }
 
 func (r *stateRestorer) read(from io.Reader) error {
@@ -78,7 +77,7 @@ func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 	switch f := h.GetFormat(); {
 	case f == 0:
 		return errors.New("of no format")
-	case f > logformat.Max:
+	case f > MaxFormat:
 		return &NewerError{What: "a snapshot of the log", Format: f}
 	}
 	if also := h.GetAlsoTrusted(); also != nil {

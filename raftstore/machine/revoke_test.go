@@ -6,7 +6,6 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func putToken(id string, uses uint32) *pb.Command {
@@ -17,7 +16,7 @@ func putToken(id string, uses uint32) *pb.Command {
 
 func joinWith(token, id string) *pb.Command {
 	return &pb.Command{Format: Format, TimeNs: 2, Do: &pb.Command_UseToken{UseToken: &pb.UseToken{
-		Id: token, SecretDigest: make([]byte, manifest.DigestSize), Member: &pb.Member{Id: id, Name: id, Format: logformat.Max},
+		Id: token, SecretDigest: make([]byte, manifest.DigestSize), Member: &pb.Member{Id: id, Name: id, Format: MaxFormat},
 	}}}
 }
 
@@ -34,9 +33,9 @@ func modern(t *testing.T) *Machine {
 	t.Helper()
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
-	mustDo(t, m, raise(logformat.Max))
+	mustDo(t, m, raise(MaxFormat))
 	return m
 }
 

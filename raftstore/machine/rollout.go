@@ -10,7 +10,6 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // rolloutFormat is the format in which a change can be released to some nodes first. In older
@@ -119,7 +118,7 @@ func (s *state) steerRollout(c *pb.SteerRollout, now int64) *pb.Outcome {
 		return refuse(CodeFormat, "the log's format is too old for rollouts: upgrade the members that `gatesync status` names")
 	case t == nil:
 		return refuse(CodeUnknownTree, "the cluster has no tree %q; see gatesync status for its trees", c.GetTree())
-	case RolloutAction(c.GetAction()) == RolloutRecall && s.has(logformat.Retries) && validMessage(c.GetWhy()) && validText(c.GetFailedOn()):
+	case RolloutAction(c.GetAction()) == RolloutRecall && s.has(RetriesFormat) && validMessage(c.GetWhy()) && validText(c.GetFailedOn()):
 		return s.recall(t, c, now)
 	case t.rollout == nil:
 		return refuse(CodeRollout, "tree %q has no rollout: all nodes may take everything", c.GetTree())
@@ -183,14 +182,14 @@ func (s *state) revert(t *tree, c *pb.SteerRollout, now int64) *pb.Outcome {
 	}
 	back := manifest.Commit{Time: now, Message: c.GetWhy(), TakesBack: backTo + 1}
 	var retries []*pb.RolloutRetry
-	if s.has(logformat.Retries) {
+	if s.has(RetriesFormat) {
 		back.FailedOn, retries = c.GetFailedOn(), c.GetRetries()
 	}
 	if len(w.committed) > 0 {
 		s.commitApplied(t, w, RolloutAuthor, back)
 	}
 	t.rollout = nil
-	takesTurns := s.has(logformat.Handover) && len(c.GetNodes()) > 0 && len(w.committed) > 0
+	takesTurns := s.has(HandoverFormat) && len(c.GetNodes()) > 0 && len(w.committed) > 0
 	if backTo == r.Base && !takesTurns {
 		s.retryAll(failed, retries, now)
 		return accepted()
@@ -246,7 +245,7 @@ func (f *Frozen) writeRollouts(w snapshotWriter) {
 		out := &pb.SnapshotRollout{
 			Tree: name, Base: uint64(r.Base), Newest: uint64(r.Newest), Rules: proto.FromRolloutRules(r.Rules),
 			State: uint32(r.State), Why: r.Why, Epoch: r.Epoch, BegunNs: r.Begun, Proven: uint64(r.Proven),
-			Waits: r.Waits && f.has(logformat.Handover),
+			Waits: r.Waits && f.has(HandoverFormat),
 		}
 		encode := func(n manifest.ReleasedNode) *pb.ReleasedNode {
 			return &pb.ReleasedNode{Node: n.Node, UpTo: uint64(n.UpTo)}

@@ -10,15 +10,14 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func withRollouts(t testing.TB) *Machine {
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
-	mustDo(t, m, raise(logformat.Max))
+	mustDo(t, m, raise(MaxFormat))
 	return m
 }
 
@@ -32,7 +31,7 @@ func rolled(node string, seq uint64, changes ...manifest.Change) manifest.Change
 }
 
 func steer(action RolloutAction, nodes ...string) *pb.Command {
-	return &pb.Command{Format: logformat.Max, TimeNs: 77, Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{
+	return &pb.Command{Format: MaxFormat, TimeNs: 77, Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{
 		Tree: "server", Action: uint32(action), Nodes: nodes, Why: "because", Node: "n-2",
 		Receipts: []*pb.Receipt{{Node: "n-1", Store: "s-n-1"}, {Node: "n-2", Store: "s-n-2"}},
 	}}}
@@ -84,7 +83,7 @@ func TestRolloutIsTakenBack(t *testing.T) {
 	mustCommit(t, m, changeset(1, manifest.PerPath, write("d", 0, dir), write("d/a", 0, file("old")), write("d/gone", 0, file("old"))))
 	mustCommit(t, m, rolled("n-1", 2, write("d/a", 1, file("new")), remove("d/gone", 1), write("e", 0, dir), write("e/f", 0, file("new"))))
 	mustCommit(t, m, changeset(3, manifest.PerPath, write("d/a", 2, file("newer"))))
-	mustDo(t, m, &pb.Command{Format: logformat.Max, Do: &pb.Command_TrimHistory{TrimHistory: &pb.TrimHistory{Below: 4}}})
+	mustDo(t, m, &pb.Command{Format: MaxFormat, Do: &pb.Command_TrimHistory{TrimHistory: &pb.TrimHistory{Below: 4}}})
 	mustDo(t, m, steer(RolloutPause))
 	mustDo(t, m, steer(RolloutReturn))
 	if v, _ := m.View("server"); v.Rollout.State != manifest.RolloutReturning || v.Rollout.Why != "because" {
@@ -167,13 +166,13 @@ func TestRolloutEndsWithTheOldFiles(t *testing.T) {
 func TestRolloutOfAMount(t *testing.T) {
 	m := withRollouts(t)
 	for _, s := range [][]string{{"n-1", "n-2"}, {"n-2", "n-1"}} {
-		mustDo(t, m, &pb.Command{Format: logformat.Max, Do: &pb.Command_PutSighting{PutSighting: &pb.PutSighting{
+		mustDo(t, m, &pb.Command{Format: MaxFormat, Do: &pb.Command_PutSighting{PutSighting: &pb.PutSighting{
 			Node: s[0], Tree: "server", Nonce: "x" + s[0], Mount: "m", Sees: []*pb.SeenNonce{{Node: s[1], Nonce: "x" + s[1]}},
 		}}})
 	}
 	mustCommit(t, m, rolled("n-1", 1, write("a", 0, file("new"))))
 	wantReleased(t, m, 1, 1, 0)
-	mustDo(t, m, &pb.Command{Format: logformat.Max, Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: "n-1"}}})
+	mustDo(t, m, &pb.Command{Format: MaxFormat, Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: "n-1"}}})
 	wantReleased(t, m, 0, 1, 0)
 	m = restored(t, snapshotOf(t, m))
 	wantReleased(t, m, 0, 1, 0)
@@ -195,9 +194,9 @@ func TestPropertyRollout(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := founded()
 		for _, id := range nodes {
-			m.Apply(knowing(id, logformat.Max))
+			m.Apply(knowing(id, MaxFormat))
 		}
-		m.Apply(raise(logformat.Max))
+		m.Apply(raise(MaxFormat))
 		was := map[manifest.Revision]*manifest.Manifest{0: manifest.New()}
 		had := map[string]manifest.Revision{}
 		for i := range rapid.IntRange(1, 30).Draw(t, "steps") {

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func ignoring(id, pattern string, expected uint64) *pb.Command {
@@ -31,7 +30,7 @@ func TestRulesSurviveSnapshotsAndNewIncarnations(t *testing.T) {
 		t.Errorf("a frozen state has changed to %q", got)
 	}
 	m = restored(t, snapshotOf(t, m))
-	founder := &pb.Member{Id: "n-9", Name: "gw9", Address: "gw9:7946", Store: "s-9", Format: logformat.Max}
+	founder := &pb.Member{Id: "n-9", Name: "gw9", Address: "gw9:7946", Store: "s-9", Format: MaxFormat}
 	if err := m.Begin(&pb.BeginIncarnation{Incarnation: uint64(m.Incarnation()) << 1, Founder: founder}, "n-9", 9); err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func secretKey(name byte) []byte { return bytes.Repeat([]byte{name}, secretKeySize) }
@@ -86,7 +85,7 @@ func TestAnUntrustedRemovalEndsSecretsForGood(t *testing.T) {
 func TestSecretsSurviveANewIncarnation(t *testing.T) {
 	m := modern(t)
 	mustDo(t, m, rotation('a', 1, 0))
-	founder := &pb.Member{Id: "n-9", Name: "n-9", Format: logformat.Max}
+	founder := &pb.Member{Id: "n-9", Name: "n-9", Format: MaxFormat}
 	if err := m.Begin(&pb.BeginIncarnation{Incarnation: uint64(m.Incarnation()) + 1, Founder: founder}, "n-9", 2); err != nil {
 		t.Fatal(err)
 	}

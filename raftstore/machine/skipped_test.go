@@ -13,7 +13,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/fatal"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 const olderCommits = 20
@@ -33,7 +32,7 @@ func startedFrom(t *testing.T, snapshot []byte) *Machine {
 	m := NewMachine()
 	file := bytes.NewReader(snapshot)
 	reopen := func() (*io.SectionReader, error) { return io.NewSectionReader(file, 0, file.Size()), nil }
-	own := logformat.OwnSnapshot{ReadCloser: io.NopCloser(file), Reopen: reopen, SetAside: func(error) {}}
+	own := OwnSnapshot{ReadCloser: io.NopCloser(file), Reopen: reopen, SetAside: func(error) {}}
 	if err := m.Restore(own); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func TestAJoinerTakesItsPredecessorsPlaceInOneStep(t *testing.T) {
@@ -24,7 +23,7 @@ func TestAJoinerTakesItsPredecessorsPlaceInOneStep(t *testing.T) {
 	join := func(want Code, id, name, predecessor string) {
 		t.Helper()
 		apply(want, &pb.Command{Do: &pb.Command_UseToken{UseToken: &pb.UseToken{
-			Id: "t", SecretDigest: digest, Member: &pb.Member{Id: id, Name: name, Format: logformat.Max}, Predecessor: predecessor,
+			Id: "t", SecretDigest: digest, Member: &pb.Member{Id: id, Name: name, Format: MaxFormat}, Predecessor: predecessor,
 		}}})
 	}
 	apply(Done, &pb.Command{Do: &pb.Command_PutToken{PutToken: &pb.PutToken{Id: "t", SecretDigest: digest, ExpiresNs: 9, Uses: 9}}})

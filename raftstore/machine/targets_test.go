@@ -10,7 +10,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func target(name, address string) *pb.Command {
@@ -114,7 +113,7 @@ func TestTargetsInTheNextLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantTargets(t, m, `gw9 gw9:7950 pusher "n-2" epoch 1; `)
-	founder := knowing("n-7", logformat.Max).GetPutMember().GetMember()
+	founder := knowing("n-7", MaxFormat).GetPutMember().GetMember()
 	if err := m.Begin(&pb.BeginIncarnation{Incarnation: uint64(m.Incarnation()) + 1<<32, Founder: founder}, "n-7", 1); err != nil {
 		t.Fatal(err)
 	}

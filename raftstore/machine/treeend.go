@@ -8,7 +8,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // TreesOf returns the trees that a member has named, or nil. The caller must not change them.
@@ -23,15 +22,15 @@ func (m *Machine) Ended(name, id string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t := m.trees[name]
-	return t != nil && (t.ended || t.info.GetId() != id && t.info.GetId() != logformat.FirstTreeID(t.info.GetId()))
+	return t != nil && (t.ended || t.info.GetId() != id && t.info.GetId() != manifest.FirstTreeID(t.info.GetId()))
 }
 
 // putMemberTrees records the trees of a member, and ends those that it was the last to have.
 func (s *state) putMemberTrees(p *pb.MemberTrees, now int64) *pb.Outcome {
 	old := s.members[p.GetNode()]
 	switch {
-	case !s.has(logformat.TreeEnds):
-		return refuse(CodeFormat, "members name their trees from format %d on", logformat.TreeEnds)
+	case !s.has(TreeEndsFormat):
+		return refuse(CodeFormat, "members name their trees from format %d on", TreeEndsFormat)
 	case old == nil:
 		return refuse(CodeNotMember, "%q is no member of this cluster", p.GetNode())
 	}

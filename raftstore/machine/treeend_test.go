@@ -5,7 +5,6 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 func having(node string, trees ...string) *pb.Command {
@@ -16,12 +15,12 @@ func having(node string, trees ...string) *pb.Command {
 func withOneHolder(t *testing.T) *Machine {
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, logformat.Max))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
 	mustCommit(t, m, changeset(1, manifest.PerPath, write("d", 0, dir), write("d/e", 0, dir)))
-	mustDo(t, m, raise(logformat.TreeEnds-1))
+	mustDo(t, m, raise(TreeEndsFormat-1))
 	wantCode(t, m.Apply(having("n-1")), CodeFormat)
-	mustDo(t, m, raise(logformat.TreeEnds))
+	mustDo(t, m, raise(TreeEndsFormat))
 	mustDo(t, m, having("n-1", "server"))
 	mustDo(t, m, having("n-2"))
 	return m
@@ -32,7 +31,7 @@ func TestOnlyTheLastRemovalEndsATree(t *testing.T) {
 		commands []*pb.Command
 		ended    bool
 	}{
-		"last":           {[]*pb.Command{having("n-3"), knowing("n-1", logformat.Max), having("n-1")}, true},
+		"last":           {[]*pb.Command{having("n-3"), knowing("n-1", MaxFormat), having("n-1")}, true},
 		"silent member":  {[]*pb.Command{having("n-1")}, false},
 		"other holder":   {[]*pb.Command{having("n-3", "server"), having("n-1")}, false},
 		"holder removed": {[]*pb.Command{having("n-3"), removal("n-1"), having("n-2")}, false},

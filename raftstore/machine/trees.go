@@ -7,7 +7,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 )
 
 // maxTrees bounds the number of trees.
@@ -81,7 +80,7 @@ func (s *state) putTree(p *pb.PutTree) *pb.Outcome {
 		return accepted()
 	}
 	if t.ended {
-		id := logformat.FirstTreeID(t.info.GetId()) + "+" + p.GetId()
+		id := manifest.FirstTreeID(t.info.GetId()) + "+" + p.GetId()
 		if !validName(id) {
 			return refuse(CodeMalformed, "the id of tree %s is too long", p.GetName())
 		}

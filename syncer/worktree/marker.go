@@ -9,7 +9,7 @@ import (
 	"io/fs"
 
 	"github.com/gatesync/gatesync/internal/host/vfs"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // markerFormat is the newest marker that this program understands.
@@ -133,7 +133,7 @@ func inspectMarker(b []byte, want Marker, since uint64) (m Marker, err error) {
 		return m, fmt.Errorf("the root's marker has format %d, this program knows %d: upgrade it", m.Format, markerFormat)
 	case m.Cluster != want.Cluster:
 		return m, fmt.Errorf("the root belongs to cluster %s, this node to %s: choose another directory", m.Cluster, want.Cluster)
-	case logformat.FirstTreeID(m.Tree) != logformat.FirstTreeID(want.Tree): // a directory may outlast the end of its tree
+	case manifest.FirstTreeID(m.Tree) != manifest.FirstTreeID(want.Tree): // a directory may outlast the end of its tree
 		return m, fmt.Errorf("the root belongs to tree %s, not %s: choose another directory", m.Tree, want.Tree)
 	case m.Generation < since:
 		return m, errOlder

@@ -1,7 +1,6 @@
 package kind
 
 import (
-	"github.com/gatesync/gatesync/internal/base/presets"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -12,7 +11,7 @@ type Traits struct {
 
 	// Preset is the preset with the kind's name. With nil, it ignores the files of editors.
 	// Package manifest keeps the presets of the releases, which go first.
-	Preset *presets.Preset
+	Preset *manifest.KindPreset
 	// DeleteCount is how many files a new tree may always lose, or 0 for the default.
 	DeleteCount int
 	// Archives has the patterns of the files that the gateway deploys again after a touch.

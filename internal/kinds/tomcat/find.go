@@ -16,7 +16,6 @@ import (
 	"github.com/magiconair/properties"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/presets"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/manifest"
@@ -35,7 +34,7 @@ func (Gateway) Traits() kind.Traits {
 	return kind.Traits{
 		Title: "Tomcat", Archives: []string{"*.war"}, Interrupted: []string{".war"},
 		// For this released kind, the copy in package manifest counts. A new kind needs only this one.
-		Preset: &presets.Preset{Ignores: append(manifest.EditorFiles(), stockPatterns()...), UnpacksWARs: true},
+		Preset: &manifest.KindPreset{Ignores: append(manifest.EditorFiles(), stockPatterns()...), UnpacksWARs: true},
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/raftstore/term"
 )
@@ -60,7 +59,7 @@ func (f *Forgetter) step(ctx context.Context) error {
 func (f *Forgetter) due() func(context.Context) error {
 	all := lists.Map(f.Log.Members(), func(m cluster.Member) Absence { return Absence{m, f.Silence(m)} })
 	r := Retention{ForgetAfter: f.ForgetAfter(), Uptime: time.Since(f.Started)}
-	if blockers := DeadFormatBlockers(all, logformat.Max, r); len(blockers) > 0 {
+	if blockers := DeadFormatBlockers(all, machine.MaxFormat, r); len(blockers) > 0 {
 		return func(ctx context.Context) error { return f.waive(ctx, blockers[0]) }
 	}
 	if next, ok := NextForgotten(all, r); ok && f.Log.Format() >= machine.UnattendedFormat {
@@ -80,7 +79,7 @@ func (f *Forgetter) due() func(context.Context) error {
 // to get past it, except for a removal, which is final and revokes all tokens.
 func (f *Forgetter) waive(ctx context.Context, m Absence) error {
 	member := machine.FromMember(m.Member)
-	member.Format = logformat.Max
+	member.Format = machine.MaxFormat
 	err := commitAsLeader(ctx, f.Log, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: member}}})
 	if err == nil {
 		f.Logger.Warn("the format of the log no longer waits for a dead member; upgrade that node before you start it again",

@@ -8,7 +8,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/raftstore/term"
 )
@@ -33,7 +32,7 @@ func (l machineLog) Forget(_ context.Context, id cluster.NodeID) error {
 func TestADeadMemberOfAnOldVersionIsForgottenAndRevokesNothing(t *testing.T) {
 	log, logger := machineLog{Machine: machine.NewMachine()}, slog.New(slog.DiscardHandler)
 	for _, cmd := range []*pb.Command{
-		{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{Id: "n-1", Name: "new", Format: logformat.Max}}}},
+		{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{Id: "n-1", Name: "new", Format: machine.MaxFormat}}}},
 		{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{Id: "n-2", Name: "old", Format: 4}}}},
 		{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: 4}}},
 		{Do: &pb.Command_PutToken{PutToken: &pb.PutToken{Id: "k-1", SecretDigest: make([]byte, 32), ExpiresNs: 1, Uses: 1}}},
@@ -52,7 +51,7 @@ func TestADeadMemberOfAnOldVersionIsForgottenAndRevokesNothing(t *testing.T) {
 		silence time.Duration
 		format  uint32
 		members int
-	}{{time.Hour - 1, 4, 2}, {time.Hour, logformat.Max, 1}} {
+	}{{time.Hour - 1, 4, 2}, {time.Hour, machine.MaxFormat, 1}} {
 		silence["old"] = c.silence
 		for _, step := range []func(context.Context) error{f.step, (&FormatUpgrade{Log: log, Logger: logger}).step, f.step} {
 			if err := step(t.Context()); err != nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/raftstore/term"
 )
 
@@ -34,7 +34,7 @@ func (u *FormatUpgrade) Run(ctx context.Context) error {
 
 func (u *FormatUpgrade) step(ctx context.Context) error {
 	active := u.Log.Format()
-	to, _ := NextFormat(active, logformat.Max, u.Log.Members())
+	to, _ := NextFormat(active, machine.MaxFormat, u.Log.Members())
 	if to <= active {
 		return nil
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/members/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -58,10 +57,10 @@ func newPusherFixture(t *testing.T, targets int) *pusherFixture {
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
 	for i := 1; i <= 3; i++ {
 		b.log.say(t, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{
-			Id: fmt.Sprint("n-", i), Name: fmt.Sprint("gw", i), Format: logformat.Max,
+			Id: fmt.Sprint("n-", i), Name: fmt.Sprint("gw", i), Format: machine.MaxFormat,
 		}}}})
 	}
-	b.log.say(t, &pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: logformat.Max}}})
+	b.log.say(t, &pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.MaxFormat}}})
 	for i := range targets {
 		b.log.say(t, &pb.Command{Do: &pb.Command_PutTarget{PutTarget: machine.FromTarget(cluster.Target{
 			Name: fmt.Sprint("t", i), Address: fmt.Sprint("t:", i), Delete: "held",

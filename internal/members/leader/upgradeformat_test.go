@@ -7,7 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // formatFake is a log with members and an active format.
@@ -30,7 +30,7 @@ func (f *formatFake) ApplyLocal(_ context.Context, cmd *pb.Command) (*pb.Outcome
 }
 
 func TestFormatIsRaisedOnlyWhenThereIsSomethingToRaise(t *testing.T) {
-	log := &formatFake{active: logformat.Max, members: []cluster.Member{{ID: "n-1", Format: logformat.Max + 1}}}
+	log := &formatFake{active: machine.MaxFormat, members: []cluster.Member{{ID: "n-1", Format: machine.MaxFormat + 1}}}
 	u := &FormatUpgrade{Self: "n-1", Log: log, Logger: slog.New(slog.DiscardHandler)}
 	if err := u.step(t.Context()); err != nil || len(log.applied) > 0 {
 		t.Errorf("%v, %v", log.applied, err)

@@ -13,7 +13,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/transport/pair"
 )
@@ -191,7 +191,7 @@ func (g *Guard) meet(c contact, proven, refused bool) error {
 // ignoresStranger reports whether a node keeps its log against one that is no member. A retired disk has the key
 // of the CA, so it can prove any incarnation. A majority has lost no admission, and so it waits for a member's word.
 func ignoresStranger(ours, theirs *side) bool {
-	return ours.Format >= logformat.MemberKeys && !ours.Lists && hasMajority(ours, theirs)
+	return ours.Format >= machine.MemberKeysFormat && !ours.Lists && hasMajority(ours, theirs)
 }
 
 func (c *contact) address() string { return cmp.Or(c.theirs.Address, c.dialed) }

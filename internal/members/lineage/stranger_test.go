@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 func TestAMajorityYieldsOnlyToAMember(t *testing.T) {
@@ -20,7 +20,7 @@ func TestAMajorityYieldsOnlyToAMember(t *testing.T) {
 		"no majority":                {three, "", false, false},
 		"an only voter may be older": {three[:1], "n-1", false, false},
 	} {
-		ours := side{summary{Format: logformat.MemberKeys, Voters: c.voters, Leader: c.leader}, answer{Lists: c.lists}}
+		ours := side{summary{Format: machine.MemberKeysFormat, Voters: c.voters, Leader: c.leader}, answer{Lists: c.lists}}
 		if got := ignoresStranger(&ours, &side{}); got != c.ignores {
 			t.Errorf("%s: %v", name, got)
 		}

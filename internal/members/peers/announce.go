@@ -11,7 +11,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/pulse"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -76,7 +75,7 @@ func (a *Announcer) differs() (cluster.Member, bool) {
 	want.Epoch = max(want.Epoch, m.Epoch)
 	moved := m.Name != want.Name || m.Address != want.Address
 	changed := m.Store != want.Store || m.Witness != want.Witness || max(m.Format, machine.Format) != want.Format
-	lacksKey := m.Key == "" && want.Key != "" && a.Log.Format() >= logformat.MemberKeys
+	lacksKey := m.Key == "" && want.Key != "" && a.Log.Format() >= machine.MemberKeysFormat
 	return want, member && (moved || changed || lacksKey)
 }
 

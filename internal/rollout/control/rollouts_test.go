@@ -14,7 +14,6 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -39,10 +38,10 @@ func newRolloutFixture(t *testing.T) *rolloutFixture {
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
 	for i := 1; i <= 3; i++ {
 		b.log.say(t, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{
-			Id: fmt.Sprint("n-", i), Name: fmt.Sprint("gw", i), Store: fmt.Sprint("s-", i), Format: logformat.Max,
+			Id: fmt.Sprint("n-", i), Name: fmt.Sprint("gw", i), Store: fmt.Sprint("s-", i), Format: machine.MaxFormat,
 		}}}})
 	}
-	b.log.say(t, &pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: logformat.Max}}})
+	b.log.say(t, &pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.MaxFormat}}})
 	b.log.say(t, &pb.Command{Do: &pb.Command_PutTree{PutTree: &pb.PutTree{Name: "site", Id: "t-1", Generation: 1}}})
 	b.lead("n-1")
 	return b

@@ -14,7 +14,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/lease"
-	"github.com/gatesync/gatesync/raftstore/logformat"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/syncer/deploy"
 )
 
@@ -139,7 +139,7 @@ func (r *Runs) changedByLaterHolder(lost run, tree string, p manifest.Path, comm
 		return false
 	}
 	commits, whole := r.Log.Since(tree, lost.Since)
-	if !whole || r.Log.Format() < logformat.CommitLocks {
+	if !whole || r.Log.Format() < machine.CommitLocksFormat {
 		return !committed.Entry.Absent() && committed.Author != r.Self
 	}
 	return slices.ContainsFunc(commits, func(c manifest.Commit) bool {

@@ -13,8 +13,8 @@ import (
 	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/syncer/rules"
 )
@@ -37,7 +37,7 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, pa
 			first[rules.Handover] = []string{rules.HandoverOn}
 		}
 		maps.Copy(first, rules.FromProto(present.GetRules()))
-		if f.ID != logformat.FirstTreeID(f.ID) { // an ended tree had its own directory
+		if f.ID != manifest.FirstTreeID(f.ID) { // an ended tree had its own directory
 			delete(first, rules.RootAccess)
 		}
 		if root != "" && first[rules.RootAccess] == nil {

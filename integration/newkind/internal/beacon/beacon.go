@@ -10,7 +10,6 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/presets"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/host/workers"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
@@ -28,7 +27,7 @@ func (Gateway) Name() string { return "beacon" }
 
 // Traits implements kind.Gateway.
 func (Gateway) Traits() kind.Traits {
-	return kind.Traits{Title: "Beacon", NeedsDir: true, Preset: &presets.Preset{Ignores: []string{"*.lamp"}}, DeleteCount: 3}
+	return kind.Traits{Title: "Beacon", NeedsDir: true, Preset: &manifest.KindPreset{Ignores: []string{"*.lamp"}}, DeleteCount: 3}
 }
 
 // InstallDirs returns the directory above the tree.

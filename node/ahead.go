@@ -1,4 +1,4 @@
-package opener
+package node
 
 import (
 	"errors"
@@ -8,12 +8,12 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// Ahead holds the preloaded records of each tree until the tree is opened.
-type Ahead map[string]*worktree.RecordsAhead
+// recordsAhead holds the preloaded records of each tree until the tree is opened.
+type recordsAhead map[string]*worktree.RecordsAhead
 
-// ReadAhead begins to read the records of all trees. The data directory must be locked.
-func ReadAhead(cfg config.Config, bootID string) Ahead {
-	a := Ahead{}
+// readAhead begins to read the records of all trees. The data directory must be locked.
+func readAhead(cfg config.Config, bootID string) recordsAhead {
+	a := recordsAhead{}
 	for _, t := range cfg.Trees {
 		a[t.Name] = worktree.ReadAhead(datadir.Dir(cfg.DataDir).Records(t.Name), bootID)
 	}
@@ -21,7 +21,7 @@ func ReadAhead(cfg config.Config, bootID string) Ahead {
 }
 
 // Close closes the records of the trees that were never opened.
-func (a Ahead) Close() (err error) {
+func (a recordsAhead) Close() (err error) {
 	for _, records := range a {
 		err = errors.Join(err, records.Close())
 	}

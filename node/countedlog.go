@@ -1,4 +1,4 @@
-package opener
+package node
 
 import (
 	"context"
@@ -10,23 +10,23 @@ import (
 	"github.com/gatesync/gatesync/syncer"
 )
 
-// CountedLog is the log that the syncers use. It counts the results of their changes for
+// countedLog is the log that the syncers use. It counts the results of their changes for
 // the metrics. It is safe for concurrent use.
-type CountedLog struct {
+type countedLog struct {
 	syncer.Log
 
 	mu     sync.Mutex
 	counts map[string]uint64
 }
 
-// NewCountedLog starts at zero for the results that always occur, so that
+// newCountedLog starts at zero for the results that always occur, so that
 // their series exist.
-func NewCountedLog(log syncer.Log) *CountedLog {
-	return &CountedLog{Log: log, counts: map[string]uint64{"committed": 0, "conflict": 0, "failed": 0}}
+func newCountedLog(log syncer.Log) *countedLog {
+	return &countedLog{Log: log, counts: map[string]uint64{"committed": 0, "conflict": 0, "failed": 0}}
 }
 
 // Propose counts each change of a changeset.
-func (c *CountedLog) Propose(ctx context.Context, cs manifest.Changeset) (manifest.Result, error) {
+func (c *countedLog) Propose(ctx context.Context, cs manifest.Changeset) (manifest.Result, error) {
 	res, err := c.Log.Propose(ctx, cs)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -42,7 +42,7 @@ func (c *CountedLog) Propose(ctx context.Context, cs manifest.Changeset) (manife
 }
 
 // Totals returns a copy of the counts.
-func (c *CountedLog) Totals() map[string]uint64 {
+func (c *countedLog) Totals() map[string]uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.counts)

@@ -1,4 +1,4 @@
-package logformat
+package machine
 
 import "io"
 
