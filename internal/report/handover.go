@@ -44,7 +44,7 @@ func (r *Report) awaitsTurn(tree string) bool {
 
 // addBalancers adds who checks this node.
 func (r *Report) addBalancers(s *status.Status) {
-	s.Balancers = lists.Map(r.Restarter.Askers(), func(a turn.Asker) status.Balancer {
+	s.Balancers = lists.Map(r.Restarter.Checkers(), func(a turn.Checker) status.Balancer {
 		every := a.Interval.Round(time.Millisecond).Seconds()
 		return status.Balancer{Address: a.Address, Name: text.Printable(a.Name), Route: a.Route, Basis: string(a.Basis), Interval: every}
 	})

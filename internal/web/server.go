@@ -40,7 +40,7 @@ type Config struct {
 	Gateway gatewaySource
 	// Checked and Asked may be nil.
 	Checked checkNotes
-	Asked   askerNotes
+	Asked   checkerNotes
 }
 
 // gatewaySource lists why the gateway should get no traffic although the node is ready.
@@ -53,8 +53,8 @@ type checkNotes interface {
 	NoteCheck(r *http.Request, passed bool)
 }
 
-// askerNotes is told of each answer of those routes, with the address and the User-Agent of the client.
-type askerNotes interface {
+// checkerNotes is told of each answer of those routes, with the address and the User-Agent of the client.
+type checkerNotes interface {
 	NoteAsked(address, agent string, ready bool)
 }
 

@@ -18,35 +18,35 @@ const Page = "docs/balancers.md"
 // UrgentUndo follows a printed `revert`. Turns fail no request of a release that works, and prolong the harm of one that does not.
 const UrgentUndo = "Add --rollout off if clients fail now, because gateways that take turns keep the broken version for longer."
 
-// maxNamed is how many askers or clients a sentence lists.
+// maxNamed is how many checkers or clients a sentence lists.
 const maxNamed = 4
 
-// Asker is a series of checks that a member counts as a balancer.
-type Asker struct {
+// Checker is a series of checks that a member counts as a balancer.
+type Checker struct {
 	Address, Name string
 	Basis         turn.Basis
 	Interval      time.Duration
-	IsDeaf        bool // see turn.Asker
+	IsDeaf        bool // see turn.Checker
 	IsAlone       bool // the same
 }
 
-func askerOf(a *pb.Asker) Asker {
-	return Asker{
+func checkerOf(a *pb.Checker) Checker {
+	return Checker{
 		Address: a.GetAddress(), Name: a.GetName(), Basis: turn.Basis(a.GetBasis()),
 		Interval: millisecondsUpTo(a.GetIntervalMs(), turn.MaxDeclared), IsDeaf: a.GetIsDeaf(), IsAlone: a.GetIsAlone(),
 	}
 }
 
-// String names the asker. Its texts are a stranger's.
-func (a Asker) String() string {
+// String names the checker. Its texts are a stranger's.
+func (a Checker) String() string {
 	if a.Name == "" {
 		return text.Name(a.Address)
 	}
 	return fmt.Sprintf("%s (%q)", text.Name(a.Address), a.Name)
 }
 
-func (m Member) estimatedAskers() []Asker {
-	return lists.Filter(m.Askers, func(a Asker) bool { return a.Basis == turn.Estimated })
+func (m Member) estimatedCheckers() []Checker {
+	return lists.Filter(m.Checkers, func(a Checker) bool { return a.Basis == turn.Estimated })
 }
 
 // Caveats is what speaks against "the gateway is out of the balancer". Each text may be empty.
@@ -77,12 +77,12 @@ func (m Member) assumption() string {
 	const remedy = "To end that, add `http-check send-state` to HAProxy, or declare the times of another balancer in its URL, " +
 		"like /serving?out=50s&in=20s. Point monitors at /metrics (" + Page + ")"
 
-	estimated := m.estimatedAskers()
+	estimated := m.estimatedCheckers()
 	switch {
 	case len(estimated) > 0:
-		names := lists.AppendNew(nil, lists.Map(estimated, Asker.String)...)
+		names := lists.AppendNew(nil, lists.Map(estimated, Checker.String)...)
 		return "gatesync takes " + text.Some(names, maxNamed) + " for a load balancer, and estimates when that drops a gateway. " + remedy
-	case len(m.Askers) == 0 && m.Slowest > 0:
+	case len(m.Checkers) == 0 && m.Slowest > 0:
 		return m.Name + " has not named its balancers, so gatesync estimates when they drop it"
 	}
 	return ""
@@ -93,12 +93,12 @@ func (m Member) risk() string {
 		return ""
 	}
 
-	if deaf := lists.Filter(m.Askers, func(a Asker) bool { return a.IsDeaf }); len(deaf) > 0 {
-		names := text.Some(lists.Map(deaf, Asker.String), maxNamed)
+	if deaf := lists.Filter(m.Checkers, func(a Checker) bool { return a.IsDeaf }); len(deaf) > 0 {
+		names := text.Some(lists.Map(deaf, Checker.String), maxNamed)
 		return names + " keeps " + m.Name + " although its checks get 503. Let that back end expect the status 200 (" + Page + ")"
 	}
-	if alone := lists.Filter(m.Askers, func(a Asker) bool { return a.IsAlone }); len(alone) > 0 {
-		names := text.Some(lists.Map(alone, Asker.String), maxNamed)
+	if alone := lists.Filter(m.Checkers, func(a Checker) bool { return a.IsAlone }); len(alone) > 0 {
+		names := text.Some(lists.Map(alone, Checker.String), maxNamed)
 		return names + " has no other server that takes requests. See whether the others are drained or disabled there"
 	}
 	if len(m.Clients) > 0 {

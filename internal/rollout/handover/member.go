@@ -23,7 +23,7 @@ type Member struct {
 	Standing turn.Standing
 	Slowest  time.Duration // see turn.Slowest
 	Declared time.Duration // see turn.LongestNeed
-	Askers   []Asker
+	Checkers []Checker
 	Clients  []string // see turn.Balancers.Clients
 
 	Polls     bool // it has a gateway that finds its files by itself
@@ -48,7 +48,7 @@ func MemberOf(balancer *pb.BalancerState, tree *pb.TreeState) Member {
 
 	m := Member{
 		Declared:  millisecondsUpTo(balancer.GetDeclaredMs(), 2*turn.MaxDeclared),
-		Askers:    lists.Map(balancer.GetAskers(), askerOf),
+		Checkers:  lists.Map(balancer.GetCheckers(), checkerOf),
 		Clients:   balancer.GetClients(),
 		Starting:  isStarting,
 		Standing:  turn.Standing(balancer.GetStanding()),
@@ -76,7 +76,7 @@ func MemberOf(balancer *pb.BalancerState, tree *pb.TreeState) Member {
 
 // SlowestOf returns Member.Slowest.
 func SlowestOf(balancer *pb.BalancerState) time.Duration {
-	const longest = 2 * time.Minute // no regular asker is slower
+	const longest = 2 * time.Minute // no regular checker is slower
 	return millisecondsUpTo(balancer.GetSlowestMs(), longest)
 }
 

@@ -130,14 +130,14 @@ func TestAGatewayThatLoadsInTheBalancerIsExposed(t *testing.T) {
 	}
 }
 
-func TestOnlyASlowAskerIsNamed(t *testing.T) {
+func TestOnlyASlowCheckerIsNamed(t *testing.T) {
 	for every, want := range map[time.Duration]string{
 		2 * time.Second:  "",
 		30 * time.Second: "a client checks a only every 30 s, and counts as a balancer",
 	} {
 		s := release(2)
 		takeOut(turn.Leaving)(s)
-		s.Members[0].Askers = []Asker{{Basis: turn.Estimated, Interval: every}}
+		s.Members[0].Checkers = []Checker{{Basis: turn.Estimated, Interval: every}}
 		if step, why := s.StepOf(s.Members[0]); step != Leaving || why != want {
 			t.Errorf("with a check every %s it is %s, because %q", every, step, why)
 		}

@@ -90,10 +90,10 @@ func (m Member) whySlow() string {
 	}
 
 	var slowest time.Duration
-	for _, a := range m.estimatedAskers() {
+	for _, a := range m.estimatedCheckers() {
 		slowest = max(slowest, a.Interval)
 	}
-	if slowest < turn.SlowRhythm {
+	if slowest < turn.SlowSchedule {
 		return ""
 	}
 	return "a client checks " + m.Name + " only every " + text.Span(slowest.Round(time.Second)) + ", and counts as a balancer"

@@ -16,14 +16,14 @@ func (m Member) sharesClients(other Member) bool {
 		return true
 	}
 
-	namesNoAskers := len(other.Askers) == 0 && other.Standing != turn.NotAsked // its daemon is new, or of an older version
-	checksOnlyThis := func(a Asker) bool { return !a.alsoChecks(other) }
-	return namesNoAskers || !slices.ContainsFunc(m.Askers, checksOnlyThis)
+	namesNoCheckers := len(other.Checkers) == 0 && other.Standing != turn.NotAsked // its daemon is new, or of an older version
+	checksOnlyThis := func(a Checker) bool { return !a.alsoChecks(other) }
+	return namesNoCheckers || !slices.ContainsFunc(m.Checkers, checksOnlyThis)
 }
 
 // alsoChecks reports whether a balancer of one gateway has another one too.
-func (a Asker) alsoChecks(other Member) bool {
-	return slices.ContainsFunc(other.Askers, func(o Asker) bool {
+func (a Checker) alsoChecks(other Member) bool {
+	return slices.ContainsFunc(other.Checkers, func(o Checker) bool {
 		if a.Basis == turn.Told {
 			return o.Address == a.Address && turn.PoolOf(o.Name) == turn.PoolOf(a.Name)
 		}

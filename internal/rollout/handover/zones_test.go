@@ -17,7 +17,7 @@ func inZones(zones string, shareBalancer bool) *Situation {
 			pool = "all"
 		}
 		s.Members[i].Zone = string(zone)
-		s.Members[i].Askers = []Asker{{Address: "10.0.0.9", Name: pool + "/" + s.Members[i].Name + " on lb", Basis: turn.Told}}
+		s.Members[i].Checkers = []Checker{{Address: "10.0.0.9", Name: pool + "/" + s.Members[i].Name + " on lb", Basis: turn.Told}}
 	}
 	return s
 }
@@ -53,11 +53,11 @@ func TestTheOnlyGatewayOfAZone(t *testing.T) {
 
 func TestAGatewayIsCalledOutOnlyIfSomebodyHasToldThat(t *testing.T) {
 	for want, edit := range map[string]func(*Member){
-		"is out of the balancer":               func(m *Member) { m.Askers = []Asker{{Basis: turn.Told}, {Basis: turn.Declared}} },
-		"is assumed to be out of the balancer": func(m *Member) { m.Askers = []Asker{{Basis: turn.Estimated}, {Basis: turn.Told}} },
-		"is assumed to be out":                 func(m *Member) { m.Askers = nil },
-		"may still get requests,":              func(m *Member) { m.Askers = []Asker{{Basis: turn.Told, IsDeaf: true}} },
-		"may still get":                        func(m *Member) { m.Askers = []Asker{{Basis: turn.Told, IsAlone: true}} },
+		"is out of the balancer":               func(m *Member) { m.Checkers = []Checker{{Basis: turn.Told}, {Basis: turn.Declared}} },
+		"is assumed to be out of the balancer": func(m *Member) { m.Checkers = []Checker{{Basis: turn.Estimated}, {Basis: turn.Told}} },
+		"is assumed to be out":                 func(m *Member) { m.Checkers = nil },
+		"may still get requests,":              func(m *Member) { m.Checkers = []Checker{{Basis: turn.Told, IsDeaf: true}} },
+		"may still get":                        func(m *Member) { m.Checkers = []Checker{{Basis: turn.Told, IsAlone: true}} },
 		"may still get requests":               func(m *Member) { m.Clients = []string{"10.0.0.5"} },
 	} {
 		s := release(2)
@@ -69,8 +69,8 @@ func TestAGatewayIsCalledOutOnlyIfSomebodyHasToldThat(t *testing.T) {
 	}
 }
 
-func TestTheNameOfAnAskerStaysText(t *testing.T) {
-	if got := (Asker{Address: "10.0.0.9", Name: "a\x1b[2J\nb"}).String(); got != `10.0.0.9 ("a\x1b[2J\nb")` {
+func TestTheNameOfACheckerStaysText(t *testing.T) {
+	if got := (Checker{Address: "10.0.0.9", Name: "a\x1b[2J\nb"}).String(); got != `10.0.0.9 ("a\x1b[2J\nb")` {
 		t.Errorf("got %s", got)
 	}
 }

@@ -17,7 +17,7 @@ import (
 const (
 	// conditionInterval is how often a command asks about a gateway that is on its way.
 	conditionInterval = 250 * time.Millisecond
-	// freshLookAge is the age up to which a look for one asker also serves the next one. It limits the connections to the gateway.
+	// freshLookAge is the age up to which a look for one checker also serves the next one. It limits the connections to the gateway.
 	freshLookAge = 250 * time.Millisecond
 )
 

@@ -20,22 +20,22 @@ const (
 
 	// noticeTime is how long it takes to see each of the usual balancers, of which the slowest checks every 30 seconds.
 	noticeTime = 35 * time.Second
-	// SlowRhythm is the interval from which an asker adds minutes to a release.
-	SlowRhythm = 10 * time.Second
-	// slowestRhythm is the longest interval of a regular asker.
-	slowestRhythm = 65 * time.Second
-	// pairRhythm is the longest interval that two of the usual checks show if they alternate so evenly that they look like one.
-	pairRhythm = 20 * time.Second
-	// stockRhythm is the interval of HAProxy's checks unless somebody has changed it, so such a series counts as one.
-	stockRhythm = 2 * time.Second
+	// SlowSchedule is the interval from which a checker adds minutes to a release.
+	SlowSchedule = 10 * time.Second
+	// slowestSchedule is the longest interval of a regular checker.
+	slowestSchedule = 65 * time.Second
+	// pairSchedule is the longest interval that two of the usual checks show if they alternate so evenly that they look like one.
+	pairSchedule = 20 * time.Second
+	// stockSchedule is the interval of HAProxy's checks unless somebody has changed it, so such a series counts as one.
+	stockSchedule = 2 * time.Second
 	// flightTime lets the requests end that a balancer has sent before an answer.
 	flightTime = 2 * time.Second
 
 	// These bound the memory.
-	historyTime = MaxReturnTime + time.Minute
-	maxChecks   = 1024
-	maxSources  = 256
-	maxRhythms  = 4
+	historyTime  = MaxReturnTime + time.Minute
+	maxChecks    = 1024
+	maxSources   = 256
+	maxSchedules = 4
 )
 
 // Source is where checks come from, and which route they ask.
@@ -48,13 +48,13 @@ type check struct {
 }
 
 // Balancers remembers who has asked /serving or /readyz, and what they were told.
-// This file estimates when those have followed that tell nothing. informants.go has the others.
+// This file estimates when those have followed that tell nothing. known checkers.go has the others.
 type Balancers struct {
 	since  time.Time
 	checks map[Source][]check
 
-	backEnds map[informantKey]*backEnd
-	declared map[informantKey]*declaredBalancer
+	backEnds map[knownCheckerKey]*backEnd
+	declared map[knownCheckerKey]*declaredBalancer
 	faults   map[Fault]time.Time // when each was last seen
 	answers  answers
 
@@ -70,7 +70,7 @@ type Balancers struct {
 func NewBalancers(now time.Time) *Balancers {
 	return &Balancers{
 		since: now, checks: map[Source][]check{}, answers: answers{readyAt: now, unreadyAt: now},
-		backEnds: map[informantKey]*backEnd{}, declared: map[informantKey]*declaredBalancer{}, faults: map[Fault]time.Time{},
+		backEnds: map[knownCheckerKey]*backEnd{}, declared: map[knownCheckerKey]*declaredBalancer{}, faults: map[Fault]time.Time{},
 	}
 }
 
@@ -78,7 +78,7 @@ func NewBalancers(now time.Time) *Balancers {
 func (b *Balancers) Note(from Source, now time.Time, ready bool) {
 	checks, isKnown := b.checks[from]
 	if !isKnown {
-		maps.DeleteFunc(b.checks, func(_ Source, old []check) bool { return now.Sub(old[len(old)-1].at) > 2*slowestRhythm })
+		maps.DeleteFunc(b.checks, func(_ Source, old []check) bool { return now.Sub(old[len(old)-1].at) > 2*slowestSchedule })
 	}
 	if !isKnown && len(b.checks) >= maxSources {
 		return
@@ -92,15 +92,15 @@ func (b *Balancers) Note(from Source, now time.Time, ready bool) {
 
 // Unasked reports whether nobody asks, although the node has listened for long enough.
 func (b *Balancers) Unasked(now time.Time) bool {
-	return now.Sub(b.since) >= noticeTime && len(b.askers(now)) == 0 && len(b.informants(now)) == 0
+	return now.Sub(b.since) >= noticeTime && len(b.checkers(now)) == 0 && len(b.knownCheckers(now)) == 0
 }
 
-// AreTurnedAway reports whether somebody asks regularly, and the last check of each such asker has failed.
+// AreTurnedAway reports whether somebody asks regularly, and the last check of each such checker has failed.
 func (b *Balancers) AreTurnedAway(now time.Time) bool {
-	askers := b.regularAskers(now)
-	isAsked := len(askers) > 0 || len(b.informants(now)) > 0
-	hasPassed := slices.ContainsFunc(askers, func(a asker) bool { return a.checks[len(a.checks)-1].ready })
-	return isAsked && !hasPassed && !b.anyInformant(now, informant.wasToldReady)
+	checkers := b.regularCheckers(now)
+	isAsked := len(checkers) > 0 || len(b.knownCheckers(now)) > 0
+	hasPassed := slices.ContainsFunc(checkers, func(a checker) bool { return a.checks[len(a.checks)-1].ready })
+	return isAsked && !hasPassed && !b.anyKnownChecker(now, knownChecker.wasToldReady)
 }
 
 // Unaware reports whether a balancer may not have followed the change of the answers with which a phase has begun.
@@ -111,11 +111,11 @@ func (b *Balancers) Unaware(s State, now time.Time) bool {
 	if now.Sub(b.since) < noticeTime {
 		return true
 	}
-	if s.Phase == Draining && !b.haveInformantsDropped(now) || s.Phase == Rejoining && b.mayInformantNotUse(now) {
+	if s.Phase == Draining && !b.haveKnownCheckersDropped(now) || s.Phase == Rejoining && b.mayKnownCheckerNotUse(now) {
 		return true
 	}
 
-	return slices.ContainsFunc(b.askers(now), func(a asker) bool {
+	return slices.ContainsFunc(b.checkers(now), func(a checker) bool {
 		if s.Phase == Rejoining {
 			return a.mayHideOthers || a.told(true, s.Since, now.Add(-flightTime)) < checksToReturn
 		}
@@ -126,11 +126,11 @@ func (b *Balancers) Unaware(s State, now time.Time) bool {
 // Readmitting reports whether a balancer may not have taken the gateway back since a check that has failed.
 // The checks before the daemon's start have failed too, unless their balancer has started later. Its fastest series shows that.
 func (b *Balancers) Readmitting(now time.Time) bool {
-	if now.Sub(b.since) < noticeTime || b.mayInformantNotUse(now) {
+	if now.Sub(b.since) < noticeTime || b.mayKnownCheckerNotUse(now) {
 		return true
 	}
 
-	return slices.ContainsFunc(b.askers(now), func(a asker) bool {
+	return slices.ContainsFunc(b.checkers(now), func(a checker) bool {
 		if a.isBetween && a.isOfLaterSource && a.lastTold(false).IsZero() {
 			return false
 		}
@@ -141,8 +141,8 @@ func (b *Balancers) Readmitting(now time.Time) bool {
 	})
 }
 
-// asker is one series of checks.
-type asker struct {
+// checker is one series of checks.
+type checker struct {
 	checks          []check
 	usual           time.Duration // see interval
 	from            Source
@@ -153,21 +153,21 @@ type asker struct {
 }
 
 // mayStandFor returns how many checks of a balancer the series may consist of.
-func (a asker) mayStandFor() int {
-	isStock := (a.usual - stockRhythm).Abs() <= stockRhythm/8
-	if a.usual <= pairRhythm && !isStock {
+func (a checker) mayStandFor() int {
+	isStock := (a.usual - stockSchedule).Abs() <= stockSchedule/8
+	if a.usual <= pairSchedule && !isStock {
 		return 2
 	}
 	return 1
 }
 
 // hasDropped reports whether enough checks have failed since some time, and the requests from before have ended.
-func (a asker) hasDropped(since, now time.Time) bool {
+func (a checker) hasDropped(since, now time.Time) bool {
 	return a.told(false, since, now.Add(-flightTime)) >= checksToLeave*a.mayStandFor()
 }
 
 // lastTold returns the time of the last check with some answer, or zero.
-func (a asker) lastTold(ready bool) time.Time {
+func (a checker) lastTold(ready bool) time.Time {
 	for _, c := range slices.Backward(a.checks) {
 		if c.ready == ready {
 			return c.at
@@ -176,19 +176,19 @@ func (a asker) lastTold(ready bool) time.Time {
 	return time.Time{}
 }
 
-// askers returns the series that can be expected to go on. A balancer checks once for each of its back ends, so a source
+// checkers returns the series that can be expected to go on. A balancer checks once for each of its back ends, so a source
 // may have several. Those of HAProxy, which sends no User-Agent, may also differ in speed.
-func (b *Balancers) askers(now time.Time) (all []asker) {
+func (b *Balancers) checkers(now time.Time) (all []checker) {
 	for from, checks := range b.checks {
 		isNew := now.Sub(checks[0].at) < noticeTime && len(checks) < maxChecks
 		isLater := !b.predatesDaemon(checks[:min(len(checks), checksToReturn)])
 		for layer := 1; len(checks) > 0; layer++ {
-			a := asker{checks: checks, from: from, isOfLaterSource: isLater, isBetween: layer > 1}
+			a := checker{checks: checks, from: from, isOfLaterSource: isLater, isBetween: layer > 1}
 			a.mayHideOthers = from.Agent == "" && isNew
 			a.maySlowDown = from.Agent == "" && !a.isBetween
 			checks = nil
-			if layer < maxRhythms {
-				a.checks, checks = splitRhythm(a.checks)
+			if layer < maxSchedules {
+				a.checks, checks = splitSchedule(a.checks)
 			}
 			a.usual = interval(a.checks)
 			if a.goesOn(now) {
@@ -204,26 +204,26 @@ func (b *Balancers) predatesDaemon(checks []check) bool {
 	return checks[0].at.Sub(b.since) <= interval(checks)*3/2
 }
 
-// regularAskers returns those that have asked more than once. Checks that may be a person's count only while they keep their rhythm.
-func (b *Balancers) regularAskers(now time.Time) []asker {
-	return lists.Filter(b.askers(now), func(a asker) bool { return len(a.checks) > 1 && (!a.mayBePerson() || a.keepsRhythm(now)) })
+// regularCheckers returns those that have asked more than once. Checks that may be a person's count only while they keep their schedule.
+func (b *Balancers) regularCheckers(now time.Time) []checker {
+	return lists.Filter(b.checkers(now), func(a checker) bool { return len(a.checks) > 1 && (!a.mayBePerson() || a.keepsSchedule(now)) })
 }
 
 // mayBePerson reports whether the checks come between those of another series, or seldom and from a program that people type.
-func (a asker) mayBePerson() bool {
+func (a checker) mayBePerson() bool {
 	isTyped := strings.HasPrefix(a.from.Agent, "curl/") || strings.HasPrefix(a.from.Agent, "Wget/")
-	return a.isBetween || isTyped && a.usual >= SlowRhythm
+	return a.isBetween || isTyped && a.usual >= SlowSchedule
 }
 
-// keepsRhythm reports whether the last two checks have come at the usual distance, and the next one is not overdue.
-func (a asker) keepsRhythm(now time.Time) bool {
+// keepsSchedule reports whether the last two checks have come at the usual distance, and the next one is not overdue.
+func (a checker) keepsSchedule(now time.Time) bool {
 	usual, n := a.usual, len(a.checks)
 	isUsual := func(i int) bool { return (a.checks[i].at.Sub(a.checks[i-1].at) - usual).Abs() <= usual/8 }
 	return n > 2 && isUsual(n-1) && isUsual(n-2) && now.Sub(a.checks[n-1].at) < usual*3/2
 }
 
-// splitRhythm separates the checks that keep the usual distance from those that come in between.
-func splitRhythm(checks []check) (regular, between []check) {
+// splitSchedule separates the checks that keep the usual distance from those that come in between.
+func splitSchedule(checks []check) (regular, between []check) {
 	tooSoon := interval(checks) * 3 / 5
 	regular = make([]check, 0, len(checks))
 	for _, c := range checks {
@@ -250,21 +250,21 @@ func interval(checks []check) time.Duration {
 }
 
 // goesOn reports whether another check can be expected. A single one may be the first of a slow balancer.
-func (a asker) goesOn(now time.Time) bool {
+func (a checker) goesOn(now time.Time) bool {
 	last := a.checks[len(a.checks)-1]
 	silence := now.Sub(last.at)
-	if a.usual == 0 || a.usual > slowestRhythm {
+	if a.usual == 0 || a.usual > slowestSchedule {
 		return silence < noticeTime
 	}
 
-	if a.maySlowDown && !last.ready && silence < slowestRhythm {
+	if a.maySlowDown && !last.ready && silence < slowestSchedule {
 		return true
 	}
 	return silence < a.usual*3/2+BalancerTime
 }
 
 // told counts the latest checks in a span of time that have had the same answer.
-func (a asker) told(ready bool, from, to time.Time) (count int) {
+func (a checker) told(ready bool, from, to time.Time) (count int) {
 	for _, c := range a.checks {
 		switch {
 		case c.at.Before(from):

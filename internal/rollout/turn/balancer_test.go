@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// rhythm is a balancer that first checks at some second.
-type rhythm struct {
+// schedule is a balancer that first checks at some second.
+type schedule struct {
 	from         Source
 	first, every int
 }
 
 // waitOf returns how many seconds a phase lasts that begins at some second.
-func waitOf(phase Phase, start int, rhythms ...rhythm) int {
+func waitOf(phase Phase, start int, schedules ...schedule) int {
 	b := NewBalancers(begin.Add(-time.Hour))
 	s := State{Phase: phase, Since: begin.Add(time.Duration(start) * time.Second)}
 	in := Input{Gateway: Healthy, Members: []Member{serving}, Locked: true, Wish: Failover}
 	for second := 0; ; second++ {
 		in.Now = begin.Add(time.Duration(second) * time.Second)
-		for _, r := range rhythms {
+		for _, r := range schedules {
 			if second >= r.first && (second-r.first)%r.every == 0 {
 				b.Note(r.from, in.Now, (second >= start) == (phase == Rejoining))
 			}
@@ -30,27 +30,27 @@ func waitOf(phase Phase, start int, rhythms ...rhythm) int {
 	}
 }
 
-func TestTurnWaitsForEachRegularAsker(t *testing.T) {
+func TestTurnWaitsForEachRegularChecker(t *testing.T) {
 	haproxy, alb := Source{Address: "10.0.0.9"}, Source{Address: "10.0.0.8", Agent: "ELB-HealthChecker/2.0"}
 	const once = 9999
 	for name, c := range map[string]struct {
-		rhythms       []rhythm
+		schedules     []schedule
 		leave, rejoin int
 	}{
 		"nobody":                  {nil, 10, 10},
-		"the guide's":             {[]rhythm{{haproxy, 0, 2}}, 10, 20},
-		"WSO2's template":         {[]rhythm{{alb, 5, 10}}, 57, 97},
-		"two that alternate":      {[]rhythm{{haproxy, 5, 30}, {haproxy, 20, 30}}, 87, 147},
-		"two target groups":       {[]rhythm{{alb, 5, 30}, {alb, 8, 30}}, 90, 300},
-		"AWS's defaults":          {[]rhythm{{alb, 5, 30}}, 87, 297},
-		"a fast and a slow one":   {[]rhythm{{haproxy, 0, 2}, {alb, 5, 30}}, 87, 297},
-		"two from one address":    {[]rhythm{{haproxy, 0, 2}, {haproxy, 5, 30}}, 87, 297},
-		"three from one address":  {[]rhythm{{haproxy, 0, 2}, {haproxy, 3, 10}, {haproxy, 5, 30}}, 87, 297},
-		"a person, a while ago":   {[]rhythm{{haproxy, 0, 2}, {Source{Agent: "curl"}, 20, once}}, 10, 20},
-		"the first of a slow one": {[]rhythm{{haproxy, 0, 2}, {alb, 95, 30}}, 87, 297},
-		"too slow for the caps":   {[]rhythm{{alb, 35, 60}}, 120, 360},
+		"the guide's":             {[]schedule{{haproxy, 0, 2}}, 10, 20},
+		"WSO2's template":         {[]schedule{{alb, 5, 10}}, 57, 97},
+		"two that alternate":      {[]schedule{{haproxy, 5, 30}, {haproxy, 20, 30}}, 87, 147},
+		"two target groups":       {[]schedule{{alb, 5, 30}, {alb, 8, 30}}, 90, 300},
+		"AWS's defaults":          {[]schedule{{alb, 5, 30}}, 87, 297},
+		"a fast and a slow one":   {[]schedule{{haproxy, 0, 2}, {alb, 5, 30}}, 87, 297},
+		"two from one address":    {[]schedule{{haproxy, 0, 2}, {haproxy, 5, 30}}, 87, 297},
+		"three from one address":  {[]schedule{{haproxy, 0, 2}, {haproxy, 3, 10}, {haproxy, 5, 30}}, 87, 297},
+		"a person, a while ago":   {[]schedule{{haproxy, 0, 2}, {Source{Agent: "curl"}, 20, once}}, 10, 20},
+		"the first of a slow one": {[]schedule{{haproxy, 0, 2}, {alb, 95, 30}}, 87, 297},
+		"too slow for the caps":   {[]schedule{{alb, 35, 60}}, 120, 360},
 	} {
-		leave, rejoin := waitOf(Draining, 100, c.rhythms...), waitOf(Rejoining, 100, c.rhythms...)
+		leave, rejoin := waitOf(Draining, 100, c.schedules...), waitOf(Rejoining, 100, c.schedules...)
 		if leave != c.leave || rejoin != c.rejoin {
 			t.Errorf("%s: got %d s and %d s, want %d s and %d s", name, leave, rejoin, c.leave, c.rejoin)
 		}

@@ -77,8 +77,8 @@ func (d *declaredBalancer) mayNotUse(a answers, now time.Time) bool {
 	return now.Sub(unreadyAt) < d.in+StepInterval
 }
 
-func (d *declaredBalancer) describe(from Source, _ time.Time) Asker {
-	return Asker{Source: from, Name: from.Agent, Basis: Declared, Interval: interval(d.checks), Needs: max(d.out, d.in) + flightTime}
+func (d *declaredBalancer) describe(from Source, _ time.Time) Checker {
+	return Checker{Source: from, Name: from.Agent, Basis: Declared, Interval: interval(d.checks), Needs: max(d.out, d.in) + flightTime}
 }
 
 // goesOn reports whether another check can be expected. A balancer checks at least once in the time that it needs.

@@ -28,7 +28,7 @@ func (s Standing) IsOut() bool { return s == Leaving || s == Left }
 func (s Standing) IsReady() bool { return s == Serving || s == Returning }
 
 // leastLeaveTime is what HAProxy needs by default. It covers many back ends, whose checks together look like a faster balancer.
-const leastLeaveTime = checksToLeave*stockRhythm + flightTime
+const leastLeaveTime = checksToLeave*stockSchedule + flightTime
 
 // arrivalTime is how long a daemon may need from its start until it is ready, if nothing is wrong.
 const arrivalTime = 10 * time.Second
@@ -44,18 +44,18 @@ type Position struct {
 // Standing records the node's position, and returns the place of the gateway.
 func (b *Balancers) Standing(p Position, now time.Time) Standing {
 	b.notePosition(p, now)
-	askers, age := b.regularAskers(now), now.Sub(b.since)
-	isAsked := len(askers) > 0 || len(b.informants(now)) > 0
-	awaitsSlowest := age < 2*min(p.Slowest, slowestRhythm) // a balancer counts from its second check on
+	checkers, age := b.regularCheckers(now), now.Sub(b.since)
+	isAsked := len(checkers) > 0 || len(b.knownCheckers(now)) > 0
+	awaitsSlowest := age < 2*min(p.Slowest, slowestSchedule) // a balancer counts from its second check on
 	if !isAsked && age >= noticeTime && !awaitsSlowest {
 		return NotAsked
 	}
 
 	mayMissOne := !isAsked || awaitsSlowest
-	mayBeUnused := func(a asker) bool { return b.mayNotUse(a, now) }
+	mayBeUnused := func(a checker) bool { return b.mayNotUse(a, now) }
 
 	switch {
-	case p.Out && (mayMissOne || !b.haveDropped(askers, now) || !b.haveInformantsDropped(now)):
+	case p.Out && (mayMissOne || !b.haveDropped(checkers, now) || !b.haveKnownCheckersDropped(now)):
 		return Leaving
 	case p.Out:
 		return b.afterDrop(now)
@@ -63,7 +63,7 @@ func (b *Balancers) Standing(p Position, now time.Time) Standing {
 		return Arriving
 	case !p.Ready:
 		return Absent
-	case mayMissOne || slices.ContainsFunc(askers, mayBeUnused) || b.mayInformantNotUse(now):
+	case mayMissOne || slices.ContainsFunc(checkers, mayBeUnused) || b.mayKnownCheckerNotUse(now):
 		return Returning
 	case b.isKeptDown(now):
 		return Absent
@@ -103,41 +103,41 @@ func (b *Balancers) afterDrop(now time.Time) Standing {
 
 // isKeptDown reports whether only HAProxy asks, and no back end of it takes the gateway although its checks get 200.
 func (b *Balancers) isKeptDown(now time.Time) bool {
-	return !slices.ContainsFunc(b.Askers(now), func(a Asker) bool { return !a.IsDeaf })
+	return !slices.ContainsFunc(b.Checkers(now), func(a Checker) bool { return !a.IsDeaf })
 }
 
 // IsNew reports whether Position.Slowest may still matter.
-func (b *Balancers) IsNew(now time.Time) bool { return now.Sub(b.since) < 2*slowestRhythm }
+func (b *Balancers) IsNew(now time.Time) bool { return now.Sub(b.since) < 2*slowestSchedule }
 
-// Slowest returns the longest interval of some askers, or 0 if there is none.
-func Slowest(askers []Asker) (slowest time.Duration) {
-	for _, a := range askers {
+// Slowest returns the longest interval of some checkers, or 0 if there is none.
+func Slowest(checkers []Checker) (slowest time.Duration) {
+	for _, a := range checkers {
 		slowest = max(slowest, a.Interval, time.Millisecond)
 	}
 	return slowest
 }
 
-// LongestNeed returns the longest wait that is declared for one of some askers, or 0.
-func LongestNeed(askers []Asker) (longest time.Duration) {
-	for _, a := range askers {
+// LongestNeed returns the longest wait that is declared for one of some checkers, or 0.
+func LongestNeed(checkers []Checker) (longest time.Duration) {
+	for _, a := range checkers {
 		longest = max(longest, a.Needs)
 	}
 	return longest
 }
 
-// haveDropped reports whether no asker sends requests to the gateway any more.
-func (b *Balancers) haveDropped(askers []asker, now time.Time) bool {
-	return !slices.ContainsFunc(askers, func(a asker) bool {
+// haveDropped reports whether no checker sends requests to the gateway any more.
+func (b *Balancers) haveDropped(checkers []checker, now time.Time) bool {
+	return !slices.ContainsFunc(checkers, func(a checker) bool {
 		passed := lists.Latest(b.since, a.lastTold(true))
 		return now.Sub(passed) < leastLeaveTime || !a.hasDropped(passed, now)
 	})
 }
 
-// mayNotUse reports whether an asker may still lack the gateway when it drops the next one. That takes it two checks at least,
+// mayNotUse reports whether a checker may still lack the gateway when it drops the next one. That takes it two checks at least,
 // so the last good check here may follow the first failed one there.
-func (b *Balancers) mayNotUse(a asker, now time.Time) bool {
+func (b *Balancers) mayNotUse(a checker, now time.Time) bool {
 	failed := a.lastTold(false)
-	if failed.IsZero() && !b.predatesDaemon(a.checks) { // no check of this asker has failed
+	if failed.IsZero() && !b.predatesDaemon(a.checks) { // no check of this checker has failed
 		return false
 	}
 

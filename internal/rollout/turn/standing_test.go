@@ -6,14 +6,14 @@ import (
 )
 
 // standings returns the first second of each standing of a gateway that is out from second 400 until second 600.
-func standings(born int, slowest time.Duration, rhythms ...rhythm) map[Standing]int {
+func standings(born int, slowest time.Duration, schedules ...schedule) map[Standing]int {
 	const leaves, returns = 400, 600
 	at := func(second int) time.Time { return begin.Add(time.Duration(second) * time.Second) }
 	b, first := NewBalancers(at(born)), map[Standing]int{}
 
 	for second := born; second < 1000; second++ {
 		isOut := second >= leaves && second < returns
-		for _, r := range rhythms {
+		for _, r := range schedules {
 			if second >= r.first && (second-r.first)%r.every == 0 {
 				b.Note(r.from, at(second), !isOut)
 			}
@@ -33,23 +33,23 @@ func TestAReleaseWaitsForEachBalancer(t *testing.T) {
 	for name, c := range map[string]struct {
 		born          int
 		slowest       time.Duration
-		rhythms       []rhythm
+		schedules     []schedule
 		left, serving int
 	}{
-		"the guide's":               {0, 0, []rhythm{{haproxy, 1, 2}}, 407, 617},
-		"with two back ends":        {0, 0, []rhythm{{haproxy, 0, 1}}, 407, 609},
-		"one that needs ten checks": {0, 0, []rhythm{{elb, 5, 30}}, 487, 845},
-		"a fast and a slow one":     {0, 0, []rhythm{{haproxy, 1, 2}, {elb, 5, 30}}, 487, 845},
-		"two from one address":      {0, 0, []rhythm{{haproxy, 1, 2}, {haproxy, 6, 30}}, 488, 846},
+		"the guide's":               {0, 0, []schedule{{haproxy, 1, 2}}, 407, 617},
+		"with two back ends":        {0, 0, []schedule{{haproxy, 0, 1}}, 407, 609},
+		"one that needs ten checks": {0, 0, []schedule{{elb, 5, 30}}, 487, 845},
+		"a fast and a slow one":     {0, 0, []schedule{{haproxy, 1, 2}, {elb, 5, 30}}, 487, 845},
+		"two from one address":      {0, 0, []schedule{{haproxy, 1, 2}, {haproxy, 6, 30}}, 488, 846},
 		"a person at that address": {
-			0, 0, []rhythm{{haproxy, 1, 2}, {haproxy, 340, 999}, {haproxy, 350, 999}, {haproxy, 396, 999}}, 407, 617,
+			0, 0, []schedule{{haproxy, 1, 2}, {haproxy, 340, 999}, {haproxy, 350, 999}, {haproxy, 396, 999}}, 407, 617,
 		},
-		"a person with curl":                 {0, 0, []rhythm{{haproxy, 1, 2}, {curl, 345, 999}, {curl, 392, 999}}, 407, 617},
-		"a slow script with curl":            {0, 0, []rhythm{{haproxy, 1, 2}, {curl, 5, 30}}, 487, 845},
-		"a new daemon":                       {396, 2 * time.Second, []rhythm{{haproxy, 1, 2}}, 407, 617},
-		"a new daemon, and a slow one later": {396, 30 * time.Second, []rhythm{{haproxy, 1, 2}, {elb, 5, 30}}, 487, 845},
+		"a person with curl":                 {0, 0, []schedule{{haproxy, 1, 2}, {curl, 345, 999}, {curl, 392, 999}}, 407, 617},
+		"a slow script with curl":            {0, 0, []schedule{{haproxy, 1, 2}, {curl, 5, 30}}, 487, 845},
+		"a new daemon":                       {396, 2 * time.Second, []schedule{{haproxy, 1, 2}}, 407, 617},
+		"a new daemon, and a slow one later": {396, 30 * time.Second, []schedule{{haproxy, 1, 2}, {elb, 5, 30}}, 487, 845},
 	} {
-		if got := standings(c.born, c.slowest, c.rhythms...); got[Left] != c.left || got[Serving] != c.serving {
+		if got := standings(c.born, c.slowest, c.schedules...); got[Left] != c.left || got[Serving] != c.serving {
 			t.Errorf("%s: got %v; want it dropped at second %d, and used at second %d", name, got, c.left, c.serving)
 		}
 	}

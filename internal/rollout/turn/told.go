@@ -72,7 +72,7 @@ func parseServerState(header string) (s serverState, err error) {
 	return s, nil
 }
 
-// PoolOf returns the name of an Asker that tells without that of its server, so that it is the same on each gateway.
+// PoolOf returns the name of a Checker that tells without that of its server, so that it is the same on each gateway.
 func PoolOf(name string) string {
 	pool, server, _ := strings.Cut(name, "/")
 	_, node, _ := strings.Cut(server, " on ")
@@ -133,13 +133,13 @@ func (e *backEnd) mayNotUse(a answers, now time.Time) bool {
 	return !e.wasToldReady() || !e.state.isUp && !staysDown
 }
 
-func (e *backEnd) describe(from Source, now time.Time) Asker {
-	return Asker{
+func (e *backEnd) describe(from Source, now time.Time) Checker {
+	return Checker{
 		Source: from, Name: e.state.backEnd, Basis: Told, Interval: interval(e.checks),
 		IsAlone: e.state.isAlone, IsDeaf: e.isDeaf(now), Connections: e.state.connections,
 	}
 }
 
 func (e *backEnd) goesOn(now time.Time) bool {
-	return asker{checks: e.checks, usual: interval(e.checks), maySlowDown: true}.goesOn(now)
+	return checker{checks: e.checks, usual: interval(e.checks), maySlowDown: true}.goesOn(now)
 }

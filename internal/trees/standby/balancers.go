@@ -70,15 +70,15 @@ func (r *Restarter) NoteStarting() {
 // HasLeft reports whether load balancers check this node regularly, and get 503. r may be nil.
 func (r *Restarter) HasLeft() bool { return ask(r, (*turn.Balancers).AreTurnedAway) }
 
-// Askers returns all that count as balancers. r may be nil.
-func (r *Restarter) Askers() []turn.Asker { return ask(r, (*turn.Balancers).Askers) }
+// Checkers returns all that count as balancers. r may be nil.
+func (r *Restarter) Checkers() []turn.Checker { return ask(r, (*turn.Balancers).Checkers) }
 
 // CheckFaults returns the recent checks that were malformed. r may be nil.
 func (r *Restarter) CheckFaults() []turn.Fault { return ask(r, (*turn.Balancers).Faults) }
 
 // IsLastInBalancer reports whether HAProxy has told that a back end has no other usable server. r may be nil.
 func (r *Restarter) IsLastInBalancer() bool {
-	_, found := lists.Find(r.Askers(), func(a turn.Asker) bool { return a.IsAlone })
+	_, found := lists.Find(r.Checkers(), func(a turn.Checker) bool { return a.IsAlone })
 	return found
 }
 

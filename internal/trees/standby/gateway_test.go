@@ -33,7 +33,7 @@ func TestOnlyAGatewayWithoutAnyAnswerIsSilent(t *testing.T) {
 		{"false", time.Minute, turn.Ailing},
 		{"false " + ended.URL, time.Minute, turn.Silent},
 	} {
-		a := asker{patience: time.Minute}
+		a := checker{patience: time.Minute}
 		if got, _ := a.ask(t.Context(), config.Hooks{Health: c.health, Timeout: config.Duration(c.limit)}); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.health, got, c.want)
 		}
@@ -54,7 +54,7 @@ func TestSlowHealthHook(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	a := asker{patience: 2 * time.Second}
+	a := checker{patience: 2 * time.Second}
 	defer a.forget()
 	expect := func(when string, want turn.Gateway) {
 		t.Helper()

@@ -20,7 +20,7 @@ import (
 // recoveryTime is how long after a turn the node may still be unready for what the release had interrupted.
 const recoveryTime = 3 * time.Second
 
-// Each hello has the askers and the clients, so they are few and short.
+// Each hello has the checkers and the clients, so they are few and short.
 const (
 	maxTold     = 8
 	maxToldName = 100
@@ -99,7 +99,7 @@ func (r *Restarter) hasStandIn(h *pb.Handover) bool {
 		return m, !slices.Contains(h.GetNodes(), m.ID)
 	})
 
-	own := handover.MemberOf(&pb.BalancerState{Askers: toldAskers(r.Askers())}, lists.Named(r.node.Trees(), h.GetTree()))
+	own := handover.MemberOf(&pb.BalancerState{Checkers: toldCheckers(r.Checkers())}, lists.Named(r.node.Trees(), h.GetTree()))
 	own.Zone = r.node.Zone
 	return own.HasStandIn(others)
 }
@@ -122,17 +122,17 @@ func (r *Restarter) Balancer() *pb.BalancerState {
 		return nil
 	}
 
-	askers, clients := r.Askers(), ask(r, (*turn.Balancers).Clients)
+	checkers, clients := r.Checkers(), ask(r, (*turn.Balancers).Clients)
 	return &pb.BalancerState{
-		Standing: string(standing), Askers: toldAskers(askers), Clients: clients[:min(len(clients), maxTold)],
-		SlowestMs: uint64(turn.Slowest(askers).Milliseconds()), DeclaredMs: uint64(turn.LongestNeed(askers).Milliseconds()),
+		Standing: string(standing), Checkers: toldCheckers(checkers), Clients: clients[:min(len(clients), maxTold)],
+		SlowestMs: uint64(turn.Slowest(checkers).Milliseconds()), DeclaredMs: uint64(turn.LongestNeed(checkers).Milliseconds()),
 	}
 }
 
-// toldAskers returns what the other members are told about some askers.
-func toldAskers(askers []turn.Asker) []*pb.Asker {
-	return lists.Map(askers[:min(len(askers), maxTold)], func(a turn.Asker) *pb.Asker {
-		return &pb.Asker{
+// toldCheckers returns what the other members are told about some checkers.
+func toldCheckers(checkers []turn.Checker) []*pb.Checker {
+	return lists.Map(checkers[:min(len(checkers), maxTold)], func(a turn.Checker) *pb.Checker {
+		return &pb.Checker{
 			Address: a.Address, Name: cluster.PlainText(a.Name, maxToldName), Basis: string(a.Basis),
 			IntervalMs: uint64(a.Interval.Milliseconds()), IsDeaf: a.IsDeaf, IsAlone: a.IsAlone,
 		}

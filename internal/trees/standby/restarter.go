@@ -114,7 +114,7 @@ type Restarter struct {
 
 	// These belong to Run.
 	state   turn.State
-	asker   asker
+	checker checker
 	debt    debt
 	lock    turnLock
 	command *command // nil if none runs
@@ -123,7 +123,7 @@ type Restarter struct {
 	service service
 	trouble string
 
-	answered turn.Gateway // the last result of the asker
+	answered turn.Gateway // the last result of the checker
 	reason   turn.Reason
 	search   search
 	hazard   turn.Hazard
@@ -133,7 +133,7 @@ type Restarter struct {
 func NewRestarter(n Node) *Restarter {
 	r := &Restarter{node: n, commands: make(chan *command), lock: turnLock{do: n.Do, node: n.Name}}
 	r.programs = programs{isService: n.DataDir == config.ServiceDataDir, launcher: n.Launcher}
-	r.asker = asker{programs: r.programs, patience: answerTimeout}
+	r.checker = checker{programs: r.programs, patience: answerTimeout}
 	r.balancers.seen = turn.NewBalancers(time.Now())
 	switch err := datadir.ReadJSON(r.debtFile(), &r.debt); {
 	case err == nil:
@@ -188,7 +188,7 @@ func (r *Restarter) Run(ctx context.Context) error {
 		r.step(ctx)
 		return periodic.Next(turn.StepInterval)
 	})
-	r.asker.forget()
+	r.checker.forget()
 
 	if r.state.Phase == turn.Stopping || r.state.Phase == turn.Switching { // the next daemon may never come
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastStartTimeout)
@@ -217,7 +217,7 @@ func (r *Restarter) step(ctx context.Context) {
 	case in.Wish != turn.None || r.state.Phase != turn.Idle || own.stranded():
 		r.node.HearAll()
 	case needed == nil:
-		r.asker.forget()
+		r.checker.forget()
 		r.answered = turn.Unknown
 		r.weigh(own, &in)
 		r.publishRest(own, in)
@@ -236,7 +236,7 @@ func (r *Restarter) step(ctx context.Context) {
 	in.Ready = r.ready.Load()
 	in.Drained = r.node.Drained()
 	in.Unaware = ask(r, func(b *turn.Balancers, now time.Time) bool { return b.Unaware(r.state, now) })
-	in.Declared = turn.LongestNeed(r.Askers())
+	in.Declared = turn.LongestNeed(r.Checkers())
 	r.weigh(own, &in)
 	in.Now = time.Now()
 
@@ -280,7 +280,7 @@ func (r *Restarter) observe(ctx context.Context, own gateway, asked *Guard, wish
 	if asked == nil {
 		return turn.Unknown
 	}
-	found, heard := r.asker.ask(ctx, asked.owner.Settings().Hooks)
+	found, heard := r.checker.ask(ctx, asked.owner.Settings().Hooks)
 	r.answered = found
 	if wish == turn.None && !r.state.Phase.OwesStart() {
 		return withoutUnit(found, heard, own.stranded())
@@ -303,7 +303,7 @@ func (r *Restarter) observe(ctx context.Context, own gateway, asked *Guard, wish
 
 func (r *Restarter) act(ctx context.Context, own gateway, action turn.Action, wish turn.Wish) {
 	if action != turn.Stay {
-		r.asker.forget()
+		r.checker.forget()
 	}
 
 	switch action {

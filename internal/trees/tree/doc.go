@@ -6,7 +6,7 @@
 //
 //   - group.go has the supervisors of a node, and follows its settings.
 //   - supervisor.go and admissions.go coordinate. They reach the disk and the log only through two interfaces.
-//   - parts.go and opening.go implement those. agree.go and mounts.go connect them with the log.
+//   - parts.go and opening.go implement those. register.go and mounts.go connect them with the log.
 //   - service.go adds the supervisor's calls.
 //
 // All exported methods are safe for concurrent use.

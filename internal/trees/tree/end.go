@@ -27,10 +27,10 @@ func (g *Group) Announce(ctx context.Context) {
 	said := n.Log.TreesOf(self)
 	names := lists.Filter(said.GetNames(), func(name string) bool {
 		p := newest(g.list(), name)
-		return p != nil && !p.retired() || !treestate.Of(n.Fixed.DataDir, name).Detached()
+		return p != nil && !p.isShutDown() || !treestate.Of(n.Fixed.DataDir, name).Detached()
 	})
 	for _, p := range g.list() {
-		if !p.retired() && (p.atStart || p.Current() != nil) && !slices.Contains(names, p.name) {
+		if !p.isShutDown() && (p.atStart || p.Current() != nil) && !slices.Contains(names, p.name) {
 			names = append(names, p.name)
 		}
 	}

@@ -52,7 +52,7 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, pa
 			n.Logger.Warn("a new tree begins without rules: set access and guard.max_delete.count", "tree", f.Name, "err", err)
 			return nil
 		}
-		if err := await.For(ctx, agreePause(nil)); err != nil {
+		if err := await.For(ctx, registerPause(nil)); err != nil {
 			return err
 		}
 	}

@@ -95,7 +95,7 @@ type Group struct {
 	announcing longlock.Mutex
 
 	mu        sync.Mutex
-	all       []*parts // oldest first, with retired ones that are not closed yet
+	all       []*parts // oldest first, with those that are shut down but not closed yet
 	unstarted []*parts // from Configure to Run
 }
 
@@ -147,7 +147,7 @@ func withLimit(cfg config.Config, t config.Tree) config.Tree {
 // Check returns an error if cfg takes the directory from a tree that cannot give it up now.
 func (g *Group) Check(cfg config.Config) error {
 	for _, p := range g.list() {
-		if t, _ := find(cfg, p.name); t.Path != p.path && !p.retired() {
+		if t, _ := find(cfg, p.name); t.Path != p.path && !p.isShutDown() {
 			if err := p.owner.refusal(operation.Remove); err != nil {
 				return fmt.Errorf("tree %s keeps its directory, because %w", p.name, err)
 			}
@@ -160,21 +160,21 @@ func (g *Group) Check(cfg config.Config) error {
 func (g *Group) Configure(cfg config.Config) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.all = slices.DeleteFunc(g.all, func(p *parts) bool { return p.retired() && await.IsClosed(p.owner.done) })
+	g.all = slices.DeleteFunc(g.all, func(p *parts) bool { return p.isShutDown() && await.IsClosed(p.owner.done) })
 	g.node.Trees.Want(cfg.Trees)
 	for _, p := range g.all {
 		switch t, kept := find(cfg, p.name); {
 		case !kept:
-			p.retire(removed)
-		case p.retired():
+			p.shutDown(removed)
+		case p.isShutDown():
 		case t.Path != p.path:
-			p.retire(otherPath)
+			p.shutDown(otherPath)
 		default:
 			p.owner.configure(t)
 		}
 	}
 	for _, t := range cfg.Trees {
-		if last := newest(g.all, t.Name); last == nil || last.retired() {
+		if last := newest(g.all, t.Name); last == nil || last.isShutDown() {
 			p := newParts(g, withLimit(cfg, t))
 			if last != nil {
 				p.after = last.owner.done
@@ -231,7 +231,7 @@ func (g *Group) Run(ctx context.Context, watch func(ctx context.Context, tree st
 // Hurry makes all trees give up on mounts that hang. Call it before the trees stop, because they stop one after another.
 func (g *Group) Hurry() {
 	for _, p := range g.list() {
-		p.hurry()
+		p.shortenTimeouts()
 	}
 }
 
@@ -253,7 +253,7 @@ func (g *Group) Standby(tree string) *standby.Guard {
 
 // Guards returns the guards of all trees, also of those without a standby copy.
 func (g *Group) Guards() []*standby.Guard {
-	return lists.Collect(g.list(), func(p *parts) (*standby.Guard, bool) { return p.standby, !p.retired() })
+	return lists.Collect(g.list(), func(p *parts) (*standby.Guard, bool) { return p.standby, !p.isShutDown() })
 }
 
 // opened returns the parts that have opened a tree last, or nil.

@@ -92,10 +92,10 @@ func (p *parts) opensQuickly() (bool, error) {
 	return err == nil && mount.Local() && !p.mover.Interrupted() && p.Settings().Hooks.Switch == "", nil
 }
 
-func (p *parts) agree(ctx context.Context) (err error) {
+func (p *parts) register(ctx context.Context) (err error) {
 	f, known := p.node.Record.Tree(p.name)
 	// A tree that has forgotten its past must not follow a log that is still being read. It may also have ended there.
-	if f.New && f.Returned && await.Poll(ctx, agreePause(nil), p.node.Members.LogRead) != nil {
+	if f.New && f.Returned && await.Poll(ctx, registerPause(nil), p.node.Members.LogRead) != nil {
 		return ctx.Err()
 	}
 	ended := p.ended()
@@ -108,7 +108,7 @@ func (p *parts) agree(ctx context.Context) (err error) {
 
 	p.agreed = f
 	if !known || f.New || ended {
-		p.agreed, err = p.node.agree(ctx, p.name, p.Settings().Preset, p.Settings().Path)
+		p.agreed, err = p.node.register(ctx, p.name, p.Settings().Preset, p.Settings().Path)
 	}
 	return err
 }
@@ -118,9 +118,9 @@ func (p *parts) failed(err error) {
 	p.owner.logger.Error("cannot open the tree", "err", err)
 }
 
-func (p *parts) hurry() { p.gate.Load().Hurry() }
+func (p *parts) shortenTimeouts() { p.gate.Load().Hurry() }
 
-func (p *parts) tend(ctx context.Context) {
+func (p *parts) runBackground(ctx context.Context) {
 	if p.node.DryRun {
 		return
 	}
@@ -155,13 +155,13 @@ func (p *parts) followPath(ctx context.Context) {
 	}
 }
 
-// retire ends the supervisor. The note comes first, in case the daemon is killed before the tree is closed.
-func (p *parts) retire(why departure) {
+// shutDown ends the supervisor. The note comes first, in case the daemon is killed before the tree is closed.
+func (p *parts) shutDown(why departure) {
 	_ = p.files.Detach() // close repeats it, and reports a failure
-	p.owner.retire(why)
+	p.owner.shutDown(why)
 }
 
-func (p *parts) retired() bool { return p.owner.leaving.Err() != nil }
+func (p *parts) isShutDown() bool { return p.owner.leaving.Err() != nil }
 
 func (p *parts) close(why departure) {
 	if p.mover != nil {
@@ -183,7 +183,7 @@ func (p *parts) close(why departure) {
 // Admit implements operation.Admitter.
 func (p *parts) Admit(ctx context.Context, k operation.Kind) (context.Context, func(), error) {
 	ctx, end, err := p.owner.Admit(ctx, k)
-	if err == nil && p.retired() && k != operation.Failover && k != operation.Finish { // it was queued before the removal
+	if err == nil && p.isShutDown() && k != operation.Failover && k != operation.Finish { // it was queued before the removal
 		end()
 		return nil, nil, &operation.RefusedError{By: operation.Remove}
 	}

@@ -21,15 +21,15 @@ const retryInterval = 5 * time.Second
 
 // driver does what a supervisor decides.
 type driver interface {
-	// agree waits until the cluster knows the tree.
-	agree(context.Context) error
+	// register waits until the cluster knows the tree.
+	register(context.Context) error
 	open(context.Context, config.Tree) (openTree, error)
 	// failed reports that the tree stays closed.
 	failed(error)
-	// hurry makes calls give up soon on a mount that hangs. Any goroutine may call it.
-	hurry()
-	// tend does the work that outlasts an opening, until ctx ends.
-	tend(context.Context)
+	// shortenTimeouts makes calls give up soon on a mount that hangs. Any goroutine may call it.
+	shortenTimeouts()
+	// runBackground does the work that outlasts an opening, until ctx ends.
+	runBackground(context.Context)
 	// close is the last call.
 	close(departure)
 }
@@ -118,8 +118,8 @@ func (s *supervisor) configure(t config.Tree) {
 	s.wake.Send()
 }
 
-// retire asks the supervisor to close the tree for good, and does not wait.
-func (s *supervisor) retire(why departure) {
+// shutDown asks the supervisor to close the tree for good, and does not wait.
+func (s *supervisor) shutDown(why departure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.departure = why
@@ -139,7 +139,7 @@ func (s *supervisor) state() operation.Kind {
 
 // interrupt ends calls that wait in a failed mount. The opening keeps its short timeouts, so another one has to follow.
 func (s *supervisor) interrupt() {
-	s.driver.hurry()
+	s.driver.shortenTimeouts()
 	s.hurried.Store(true)
 	s.wake.Send()
 }
@@ -204,17 +204,17 @@ func (s *supervisor) Reopen(admitted context.Context, k operation.Kind, between 
 	return <-r.done
 }
 
-// run owns the tree until ctx ends, the tree is retired, or it fails for good.
+// run owns the tree until ctx ends, the supervisor is shut down, or it fails for good.
 func (s *supervisor) run(ctx context.Context) (err error) {
 	defer close(s.done)
 	ctx, cancel := context.WithCancel(ctx)
-	var tending sync.WaitGroup
+	var background sync.WaitGroup
 	defer func() {
 		cancel()
-		s.driver.hurry()
+		s.driver.shortenTimeouts()
 		s.endOwn()
 		s.stop()
-		tending.Wait()
+		background.Wait()
 		err = errors.Join(err, s.closeTree())
 		s.mu.Lock()
 		why := s.departure
@@ -224,10 +224,10 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	if s.opened != nil { // at the start of the node
 		s.startTree(ctx)
 	}
-	tend := sync.OnceFunc(func() { tending.Go(func() { s.driver.tend(ctx) }) })
+	runBackground := sync.OnceFunc(func() { background.Go(func() { s.driver.runBackground(ctx) }) })
 	for ended := false; !ended && err == nil; {
 		if s.opened != nil {
-			tend()
+			runBackground()
 		}
 		ended, err = s.step(ctx)
 	}
@@ -368,11 +368,11 @@ func (s *supervisor) pauseHooks(ctx context.Context) (resume func(), err error) 
 
 // open opens the tree. Only a reconfiguration takes new settings, so those of a move do not change halfway.
 func (s *supervisor) open(ctx context.Context, k operation.Kind) error {
-	agreeing, cancel := context.WithCancel(ctx)
+	registering, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.leaving, cancel)()
-	err := s.driver.agree(agreeing)
-	if err != nil && agreeing.Err() != nil {
+	err := s.driver.register(registering)
+	if err != nil && registering.Err() != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -419,7 +419,7 @@ func (s *supervisor) closeTree() error {
 		return nil
 	}
 	s.stopRun()
-	s.driver.hurry()
+	s.driver.shortenTimeouts()
 	err := <-s.ran
 	s.ran = nil
 	return err

@@ -39,13 +39,13 @@ func (f *fakeTree) with(fn func()) {
 	fn()
 }
 
-func (*fakeTree) agree(context.Context) error { return nil }
-func (*fakeTree) failed(error)                {}
-func (*fakeTree) hurry()                      {}
-func (*fakeTree) publish()                    {}
-func (*fakeTree) tend(ctx context.Context)    { <-ctx.Done() }
-func (f *fakeTree) close(why departure)       { f.with(func() { f.left = why }) }
-func (f *fakeTree) tune(t config.Tree)        { f.with(func() { f.settings = t }) }
+func (*fakeTree) register(context.Context) error    { return nil }
+func (*fakeTree) failed(error)                      {}
+func (*fakeTree) shortenTimeouts()                  {}
+func (*fakeTree) publish()                          {}
+func (*fakeTree) runBackground(ctx context.Context) { <-ctx.Done() }
+func (f *fakeTree) close(why departure)             { f.with(func() { f.left = why }) }
+func (f *fakeTree) tune(t config.Tree)              { f.with(func() { f.settings = t }) }
 
 func (f *fakeTree) state() (k operation.Kind) {
 	f.with(func() { k = f.stored })
@@ -129,7 +129,7 @@ func (b *bed) begin(k operation.Kind) <-chan outcome {
 			o.err = s.await(ctx)
 		case operation.Remove:
 			if o.err = s.refusal(k); o.err == nil {
-				s.retire(removed)
+				s.shutDown(removed)
 				o.err = s.await(ctx)
 			}
 		default:

@@ -4668,9 +4668,9 @@ type BalancerState struct {
 	Standing  string                 `protobuf:"bytes,1,opt,name=standing,proto3" json:"standing,omitempty"`                     // turn.Standing
 	SlowestMs uint64                 `protobuf:"varint,2,opt,name=slowest_ms,json=slowestMs,proto3" json:"slowest_ms,omitempty"` // the longest interval at which somebody asks its /readyz regularly, or 0
 	// These are missing from older versions.
-	Askers        []*Asker `protobuf:"bytes,3,rep,name=askers,proto3" json:"askers,omitempty"`                            // some of those that count as balancers, the least certain first
-	Clients       []string `protobuf:"bytes,4,rep,name=clients,proto3" json:"clients,omitempty"`                          // some addresses whose open connections still reach it, although it has left
-	DeclaredMs    uint64   `protobuf:"varint,5,opt,name=declared_ms,json=declaredMs,proto3" json:"declared_ms,omitempty"` // the longest time that a balancer has declared in its URL
+	Checkers      []*Checker `protobuf:"bytes,3,rep,name=checkers,proto3" json:"checkers,omitempty"`                        // some of those that count as balancers, the least certain first
+	Clients       []string   `protobuf:"bytes,4,rep,name=clients,proto3" json:"clients,omitempty"`                          // some addresses whose open connections still reach it, although it has left
+	DeclaredMs    uint64     `protobuf:"varint,5,opt,name=declared_ms,json=declaredMs,proto3" json:"declared_ms,omitempty"` // the longest time that a balancer has declared in its URL
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4719,9 +4719,9 @@ func (x *BalancerState) GetSlowestMs() uint64 {
 	return 0
 }
 
-func (x *BalancerState) GetAskers() []*Asker {
+func (x *BalancerState) GetCheckers() []*Checker {
 	if x != nil {
-		return x.Askers
+		return x.Checkers
 	}
 	return nil
 }
@@ -4740,8 +4740,8 @@ func (x *BalancerState) GetDeclaredMs() uint64 {
 	return 0
 }
 
-// Asker is a series of checks of /serving or /readyz.
-type Asker struct {
+// Checker is a series of checks of /serving or /readyz.
+type Checker struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`   // the back end that HAProxy has named, or else the User-Agent
@@ -4753,20 +4753,20 @@ type Asker struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Asker) Reset() {
-	*x = Asker{}
+func (x *Checker) Reset() {
+	*x = Checker{}
 	mi := &file_gatesync_v1_peer_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Asker) String() string {
+func (x *Checker) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Asker) ProtoMessage() {}
+func (*Checker) ProtoMessage() {}
 
-func (x *Asker) ProtoReflect() protoreflect.Message {
+func (x *Checker) ProtoReflect() protoreflect.Message {
 	mi := &file_gatesync_v1_peer_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4778,47 +4778,47 @@ func (x *Asker) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Asker.ProtoReflect.Descriptor instead.
-func (*Asker) Descriptor() ([]byte, []int) {
+// Deprecated: Use Checker.ProtoReflect.Descriptor instead.
+func (*Checker) Descriptor() ([]byte, []int) {
 	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{59}
 }
 
-func (x *Asker) GetAddress() string {
+func (x *Checker) GetAddress() string {
 	if x != nil {
 		return x.Address
 	}
 	return ""
 }
 
-func (x *Asker) GetName() string {
+func (x *Checker) GetName() string {
 	if x != nil {
 		return x.Name
 	}
 	return ""
 }
 
-func (x *Asker) GetBasis() string {
+func (x *Checker) GetBasis() string {
 	if x != nil {
 		return x.Basis
 	}
 	return ""
 }
 
-func (x *Asker) GetIntervalMs() uint64 {
+func (x *Checker) GetIntervalMs() uint64 {
 	if x != nil {
 		return x.IntervalMs
 	}
 	return 0
 }
 
-func (x *Asker) GetIsDeaf() bool {
+func (x *Checker) GetIsDeaf() bool {
 	if x != nil {
 		return x.IsDeaf
 	}
 	return false
 }
 
-func (x *Asker) GetIsAlone() bool {
+func (x *Checker) GetIsAlone() bool {
 	if x != nil {
 		return x.IsAlone
 	}
@@ -5249,16 +5249,16 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x0emin_silence_ns\x18\x02 \x01(\x03R\fminSilenceNs\"G\n" +
 	"\x13CheckSilentResponse\x12\x18\n" +
 	"\aanswers\x18\x01 \x01(\bR\aanswers\x12\x16\n" +
-	"\x06silent\x18\x02 \x01(\bR\x06silent\"\xb1\x01\n" +
+	"\x06silent\x18\x02 \x01(\bR\x06silent\"\xb7\x01\n" +
 	"\rBalancerState\x12\x1a\n" +
 	"\bstanding\x18\x01 \x01(\tR\bstanding\x12\x1d\n" +
 	"\n" +
-	"slowest_ms\x18\x02 \x01(\x04R\tslowestMs\x12*\n" +
-	"\x06askers\x18\x03 \x03(\v2\x12.gatesync.v1.AskerR\x06askers\x12\x18\n" +
+	"slowest_ms\x18\x02 \x01(\x04R\tslowestMs\x120\n" +
+	"\bcheckers\x18\x03 \x03(\v2\x14.gatesync.v1.CheckerR\bcheckers\x12\x18\n" +
 	"\aclients\x18\x04 \x03(\tR\aclients\x12\x1f\n" +
 	"\vdeclared_ms\x18\x05 \x01(\x04R\n" +
-	"declaredMs\"\xa0\x01\n" +
-	"\x05Asker\x12\x18\n" +
+	"declaredMs\"\xa2\x01\n" +
+	"\aChecker\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05basis\x18\x03 \x01(\tR\x05basis\x12\x1f\n" +
@@ -5362,7 +5362,7 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*CheckSilentRequest)(nil),    // 57: gatesync.v1.CheckSilentRequest
 	(*CheckSilentResponse)(nil),   // 58: gatesync.v1.CheckSilentResponse
 	(*BalancerState)(nil),         // 59: gatesync.v1.BalancerState
-	(*Asker)(nil),                 // 60: gatesync.v1.Asker
+	(*Checker)(nil),               // 60: gatesync.v1.Checker
 	nil,                           // 61: gatesync.v1.NodeState.SilentMsEntry
 	nil,                           // 62: gatesync.v1.JoinResponse.RootAccessEntry
 	(*Member)(nil),                // 63: gatesync.v1.Member
@@ -5420,7 +5420,7 @@ var file_gatesync_v1_peer_proto_depIdxs = []int32{
 	53, // 44: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
 	0,  // 45: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
 	63, // 46: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	60, // 47: gatesync.v1.BalancerState.askers:type_name -> gatesync.v1.Asker
+	60, // 47: gatesync.v1.BalancerState.checkers:type_name -> gatesync.v1.Checker
 	1,  // 48: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
 	26, // 49: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
 	28, // 50: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest

@@ -15,9 +15,9 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// agree waits until the cluster knows a tree, and returns the values for the marker of its
+// register waits until the cluster knows a tree, and returns the values for the marker of its
 // root. The first node that proposes the tree creates it. All other nodes join it.
-func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.TreeFile, error) {
+func (n *Node) register(ctx context.Context, name, preset, path string) (datadir.TreeFile, error) {
 	mine := datadir.TreeFile{Name: name, ID: cluster.NewTreeID(), Generation: 1}
 	if f, ok := n.Record.Tree(name); ok && f.New {
 		mine = f
@@ -53,16 +53,16 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 					"to have it again, add it to gatesync.yaml of another member first", "tree", name)
 			}
 			n.Logger.Debug("cannot add the tree to the cluster yet", "tree", name, "err", err)
-			if err := await.For(ctx, agreePause(err)); err != nil {
+			if err := await.For(ctx, registerPause(err)); err != nil {
 				return mine, err
 			}
 		}
 	}
 }
 
-// agreePause returns the pause before the next attempt to propose a tree. It is longer
+// registerPause returns the pause before the next attempt to propose a tree. It is longer
 // after a refusal, because each refused command still takes room in the log.
-func agreePause(err error) time.Duration {
+func registerPause(err error) time.Duration {
 	if errors.As(err, new(*machine.OutcomeError)) {
 		return 5 * time.Second
 	}

@@ -15,9 +15,9 @@ import (
 // answerTimeout is how long a step waits for each answer of the gateway.
 const answerTimeout = 5 * time.Second
 
-// asker finds out whether the gateway answers. A slow health hook runs on beside the steps, because the other
+// checker finds out whether the gateway answers. A slow health hook runs on beside the steps, because the other
 // members rely only on a recent report.
-type asker struct {
+type checker struct {
 	programs programs
 	patience time.Duration
 
@@ -27,7 +27,7 @@ type asker struct {
 }
 
 // ask returns Healthy, Ailing or Silent. heard is false unless the gateway has answered.
-func (a *asker) ask(ctx context.Context, hooks config.Hooks) (g turn.Gateway, heard bool) {
+func (a *checker) ask(ctx context.Context, hooks config.Hooks) (g turn.Gateway, heard bool) {
 	if a.verdict == nil {
 		verdict := make(chan bool, 1)
 		a.verdict = verdict
@@ -53,7 +53,7 @@ func (a *asker) ask(ctx context.Context, hooks config.Hooks) (g turn.Gateway, he
 }
 
 // forget ends the hook that runs, and drops what earlier ones have found.
-func (a *asker) forget() {
+func (a *checker) forget() {
 	if a.verdict != nil {
 		a.stop()
 	}
@@ -62,7 +62,7 @@ func (a *asker) forget() {
 }
 
 // askTop tells Silent from Ailing. A command without a URL does not prove silence.
-func (a *asker) askTop(ctx context.Context, hook string) (g turn.Gateway, heard bool) {
+func (a *checker) askTop(ctx context.Context, hook string) (g turn.Gateway, heard bool) {
 	words, _ := config.CommandWords(hook) // validated
 	at := slices.IndexFunc(words, config.IsURL)
 	if at < 0 {

@@ -35,8 +35,8 @@ type Check struct {
 	State string // the value of StateHeader, or ""
 }
 
-// Asker describes a series of checks that counts as a balancer.
-type Asker struct {
+// Checker describes a series of checks that counts as a balancer.
+type Checker struct {
 	Source
 	Name     string // the back end, or else the User-Agent
 	Basis    Basis
@@ -58,23 +58,23 @@ type Fault struct {
 // answers has the last times at which the node was known to take traffic, and to take none.
 type answers struct{ readyAt, unreadyAt time.Time }
 
-// informant is a balancer that tells, or that is declared.
-type informant interface {
+// known checker is a balancer that tells, or that is declared.
+type knownChecker interface {
 	hasDropped(answers, time.Time) bool
 	mayNotUse(answers, time.Time) bool
 	goesOn(time.Time) bool
 	wasToldReady() bool
-	describe(Source, time.Time) Asker
+	describe(Source, time.Time) Checker
 }
 
-// informantKey tells informants apart.
-type informantKey struct {
+// knownCheckerKey tells known checkers apart.
+type knownCheckerKey struct {
 	from    Source
 	backEnd string
 	times   declaration
 }
 
-// series has the recent checks of an informant. It is not empty after the first one.
+// series has the recent checks of a known checker. It is not empty after the first one.
 type series struct{ checks []check }
 
 func (s *series) add(now time.Time, ready bool) {
@@ -84,7 +84,7 @@ func (s *series) add(now time.Time, ready bool) {
 
 func (s *series) wasToldReady() bool { return s.checks[len(s.checks)-1].ready }
 
-func (s *series) lastAnswer(ready bool) time.Time { return asker{checks: s.checks}.lastTold(ready) }
+func (s *series) lastAnswer(ready bool) time.Time { return checker{checks: s.checks}.lastTold(ready) }
 
 // NoteCheck records a check with its answer. One that tells nothing, or that cannot be read, is left to the estimate.
 func (b *Balancers) NoteCheck(c Check, now time.Time, ready bool) {
@@ -105,7 +105,7 @@ func (b *Balancers) noteState(c Check, now time.Time, ready bool) (isKnown bool)
 		return false
 	}
 
-	end, isKept := keep(b.backEnds, informantKey{from: c.From, backEnd: state.backEnd}, now)
+	end, isKept := keep(b.backEnds, knownCheckerKey{from: c.From, backEnd: state.backEnd}, now)
 	if isKept {
 		end.note(state, now, ready)
 	}
@@ -122,7 +122,7 @@ func (b *Balancers) noteDeclaration(c Check, now time.Time, ready bool) (isKnown
 		return false
 	}
 
-	balancer, isKept := keep(b.declared, informantKey{from: c.From, times: times}, now)
+	balancer, isKept := keep(b.declared, knownCheckerKey{from: c.From, times: times}, now)
 	if isKept {
 		balancer.declaration = times
 		balancer.add(now, ready)
@@ -130,16 +130,16 @@ func (b *Balancers) noteDeclaration(c Check, now time.Time, ready bool) (isKnown
 	return isKept && err == nil
 }
 
-// keep returns the informant with a key, which may be new. It reports false if there are too many.
+// keep returns the known checker with a key, which may be new. It reports false if there are too many.
 func keep[T any, P interface {
 	*T
-	informant
-}](known map[informantKey]P, key informantKey, now time.Time) (P, bool) {
+	knownChecker
+}](known map[knownCheckerKey]P, key knownCheckerKey, now time.Time) (P, bool) {
 	if found, ok := known[key]; ok {
 		return found, true
 	}
 
-	maps.DeleteFunc(known, func(_ informantKey, old P) bool { return !old.goesOn(now) })
+	maps.DeleteFunc(known, func(_ knownCheckerKey, old P) bool { return !old.goesOn(now) })
 	if len(known) >= maxSources {
 		return nil, false
 	}
@@ -148,7 +148,7 @@ func keep[T any, P interface {
 }
 
 func (b *Balancers) noteFault(f Fault, now time.Time) {
-	maps.DeleteFunc(b.faults, func(_ Fault, at time.Time) bool { return now.Sub(at) > slowestRhythm })
+	maps.DeleteFunc(b.faults, func(_ Fault, at time.Time) bool { return now.Sub(at) > slowestSchedule })
 	if _, isKnown := b.faults[f]; isKnown || len(b.faults) < maxFaults {
 		b.faults[f] = now
 	}
@@ -157,7 +157,7 @@ func (b *Balancers) noteFault(f Fault, now time.Time) {
 // Faults returns the malformed checks of the last minute.
 func (b *Balancers) Faults(now time.Time) (recent []Fault) {
 	for f, at := range b.faults {
-		if now.Sub(at) <= slowestRhythm {
+		if now.Sub(at) <= slowestSchedule {
 			recent = append(recent, f)
 		}
 	}
@@ -165,44 +165,44 @@ func (b *Balancers) Faults(now time.Time) (recent []Fault) {
 	return recent
 }
 
-// informants returns those that can be expected to go on.
-func (b *Balancers) informants(now time.Time) map[informantKey]informant {
-	present := map[informantKey]informant{}
+// known checkers returns those that can be expected to go on.
+func (b *Balancers) knownCheckers(now time.Time) map[knownCheckerKey]knownChecker {
+	present := map[knownCheckerKey]knownChecker{}
 	for key, end := range b.backEnds {
 		present[key] = end
 	}
 	for key, balancer := range b.declared {
 		present[key] = balancer
 	}
-	maps.DeleteFunc(present, func(_ informantKey, i informant) bool { return !i.goesOn(now) })
+	maps.DeleteFunc(present, func(_ knownCheckerKey, i knownChecker) bool { return !i.goesOn(now) })
 	return present
 }
 
-func (b *Balancers) haveInformantsDropped(now time.Time) bool {
-	return !b.anyInformant(now, func(i informant) bool { return !i.hasDropped(b.answers, now) })
+func (b *Balancers) haveKnownCheckersDropped(now time.Time) bool {
+	return !b.anyKnownChecker(now, func(i knownChecker) bool { return !i.hasDropped(b.answers, now) })
 }
 
-func (b *Balancers) mayInformantNotUse(now time.Time) bool {
-	return b.anyInformant(now, func(i informant) bool { return i.mayNotUse(b.answers, now) })
+func (b *Balancers) mayKnownCheckerNotUse(now time.Time) bool {
+	return b.anyKnownChecker(now, func(i knownChecker) bool { return i.mayNotUse(b.answers, now) })
 }
 
-func (b *Balancers) anyInformant(now time.Time, matches func(informant) bool) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(b.informants(now))), matches)
+func (b *Balancers) anyKnownChecker(now time.Time, matches func(knownChecker) bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(b.knownCheckers(now))), matches)
 }
 
-// Askers returns all that count as balancers, the least certain first.
-func (b *Balancers) Askers(now time.Time) []Asker {
-	all := lists.Map(b.regularAskers(now), func(a asker) Asker {
-		return Asker{Source: a.from, Name: a.from.Agent, Basis: Estimated, Interval: a.usual}
+// Checkers returns all that count as balancers, the least certain first.
+func (b *Balancers) Checkers(now time.Time) []Checker {
+	all := lists.Map(b.regularCheckers(now), func(a checker) Checker {
+		return Checker{Source: a.from, Name: a.from.Agent, Basis: Estimated, Interval: a.usual}
 	})
-	for key, i := range b.informants(now) {
+	for key, i := range b.knownCheckers(now) {
 		all = append(all, i.describe(key.from, now))
 	}
 
-	certainty := func(a Asker) int {
+	certainty := func(a Checker) int {
 		return slices.Index([]bool{a.IsDeaf, a.Basis == Estimated, a.IsAlone, a.Basis == Declared, true}, true)
 	}
-	slices.SortFunc(all, func(x, y Asker) int {
+	slices.SortFunc(all, func(x, y Checker) int {
 		byName := cmp.Or(cmp.Compare(x.Address, y.Address), cmp.Compare(x.Name, y.Name), cmp.Compare(x.Interval, y.Interval))
 		return cmp.Or(cmp.Compare(certainty(x), certainty(y)), byName)
 	})

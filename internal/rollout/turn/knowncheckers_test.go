@@ -16,11 +16,11 @@ const (
 
 func atSecond(second int) time.Time { return begin.Add(time.Duration(second) * time.Second) }
 
-// checker makes the check of one second, if it makes one. It is told the answer.
-type checker func(second int, ready bool) (Check, bool)
+// checkMaker makes the check of one second, if it makes one. It is told the answer.
+type checkMaker func(second int, ready bool) (Check, bool)
 
 // haproxy returns a back end that drops a gateway after three checks, and takes it back after two. It has a connection until some second.
-func haproxy(name string, first, every, connectedUntil int) checker {
+func haproxy(name string, first, every, connectedUntil int) checkMaker {
 	isDown, contrary := false, 0
 	return func(second int, ready bool) (Check, bool) {
 		if second < first || (second-first)%every != 0 {
@@ -45,12 +45,12 @@ func haproxy(name string, first, every, connectedUntil int) checker {
 	}
 }
 
-func repeats(c Check, every int) checker {
+func repeats(c Check, every int) checkMaker {
 	return func(second int, _ bool) (Check, bool) { return c, second%every == 0 }
 }
 
 // follow returns the first second of each standing from the gateway's leave on, and the clients when it had left.
-func follow(open func(second int) []Connection, checkers ...checker) (first map[Standing]int, clients []string) {
+func follow(open func(second int) []Connection, checkers ...checkMaker) (first map[Standing]int, clients []string) {
 	b, first := NewBalancers(begin), map[Standing]int{}
 	for second := range 1400 {
 		isOut := second >= leavesAt && second < returnsAt
@@ -77,25 +77,25 @@ func follow(open func(second int) []Connection, checkers ...checker) (first map[
 
 func TestAReleaseFollowsWhatBalancersTellOrDeclare(t *testing.T) {
 	elb := Source{Address: "10.0.0.8", Agent: "ELB-HealthChecker/2.0"}
-	liar := func(state string) checker {
+	liar := func(state string) checkMaker {
 		return repeats(Check{From: Source{Address: "10.0.0.7"}, State: state + "; name=x/y; scur=0/0"}, 2)
 	}
 
 	for name, c := range map[string]struct {
-		checkers      []checker
+		checkers      []checkMaker
 		left, serving int
 	}{
-		"the guide's HAProxy":        {[]checker{haproxy("a", 1, 2, 0)}, 407, 705},
-		"four slow back ends":        {[]checker{haproxy("a", 0, 10, 0), haproxy("b", 3, 10, 0), haproxy("c", 8, 10, 0)}, 438, 728},
-		"a request that ends":        {[]checker{haproxy("a", 1, 2, 415)}, 415, 705},
-		"a connection that stays":    {[]checker{haproxy("a", 1, 2, 999)}, 437, 705},
-		"a declared balancer":        {[]checker{repeats(Check{From: elb, Query: "out=50s&in=20s"}, 10)}, 451, 720},
-		"one that checks seldom":     {[]checker{repeats(Check{From: elb, Query: "out=4m&in=10m"}, 120)}, 641, 1300},
-		"a malformed declaration":    {[]checker{repeats(Check{From: elb, Query: "out=50&in=20"}, 30)}, 482, 960},
-		"half a declaration":         {[]checker{repeats(Check{From: elb, Query: "out=2m"}, 30)}, 521, 960},
-		"a back end that stays up":   {[]checker{haproxy("a", 1, 2, 0), liar("UP")}, 430, 705},
-		"a back end that stays down": {[]checker{haproxy("a", 1, 2, 0), liar("DOWN")}, 407, 730},
-		"one that never gets there":  {[]checker{haproxy("a", 1, 2, 0), liar("UP 2/30")}, 464, 705},
+		"the guide's HAProxy":        {[]checkMaker{haproxy("a", 1, 2, 0)}, 407, 705},
+		"four slow back ends":        {[]checkMaker{haproxy("a", 0, 10, 0), haproxy("b", 3, 10, 0), haproxy("c", 8, 10, 0)}, 438, 728},
+		"a request that ends":        {[]checkMaker{haproxy("a", 1, 2, 415)}, 415, 705},
+		"a connection that stays":    {[]checkMaker{haproxy("a", 1, 2, 999)}, 437, 705},
+		"a declared balancer":        {[]checkMaker{repeats(Check{From: elb, Query: "out=50s&in=20s"}, 10)}, 451, 720},
+		"one that checks seldom":     {[]checkMaker{repeats(Check{From: elb, Query: "out=4m&in=10m"}, 120)}, 641, 1300},
+		"a malformed declaration":    {[]checkMaker{repeats(Check{From: elb, Query: "out=50&in=20"}, 30)}, 482, 960},
+		"half a declaration":         {[]checkMaker{repeats(Check{From: elb, Query: "out=2m"}, 30)}, 521, 960},
+		"a back end that stays up":   {[]checkMaker{haproxy("a", 1, 2, 0), liar("UP")}, 430, 705},
+		"a back end that stays down": {[]checkMaker{haproxy("a", 1, 2, 0), liar("DOWN")}, 407, 730},
+		"one that never gets there":  {[]checkMaker{haproxy("a", 1, 2, 0), liar("UP 2/30")}, 464, 705},
 	} {
 		if got, _ := follow(nil, c.checkers...); got[Left] != c.left || got[Serving] != c.serving {
 			t.Errorf("%s: got %v; want it dropped at second %d, and used at second %d", name, got, c.left, c.serving)
@@ -160,9 +160,9 @@ func TestAMalformedCheckIsAFaultAndIsEstimated(t *testing.T) {
 		b.NoteCheck(c, atSecond(1), true)
 		b.NoteCheck(c, atSecond(3), true)
 
-		faults, askers := b.Faults(atSecond(4)), b.Askers(atSecond(4))
-		if len(faults) != 1 || !strings.Contains(faults[0].Why, want) || len(askers) != 1 || askers[0].Basis != Estimated {
-			t.Errorf("%+v gives %q and %+v, want a fault with %q", c, faults, askers, want)
+		faults, checkers := b.Faults(atSecond(4)), b.Checkers(atSecond(4))
+		if len(faults) != 1 || !strings.Contains(faults[0].Why, want) || len(checkers) != 1 || checkers[0].Basis != Estimated {
+			t.Errorf("%+v gives %q and %+v, want a fault with %q", c, faults, checkers, want)
 		}
 		if late := b.Faults(atSecond(99)); len(late) > 0 {
 			t.Errorf("%+v: the fault outlasts the check: %q", c, late)
@@ -174,8 +174,8 @@ func TestOtherKeysOfTheQueryAreNoFault(t *testing.T) {
 	b := NewBalancers(begin)
 	b.NoteCheck(Check{Query: "from=lb1&out=10m&in=0s"}, begin, true)
 	b.NoteCheck(Check{From: Source{Address: "a"}, Query: "from=lb2"}, begin, true)
-	if faults, askers := b.Faults(begin), b.Askers(begin); len(faults) > 0 || len(askers) != 1 || askers[0].Basis != Declared {
-		t.Errorf("got %q and %+v", faults, askers)
+	if faults, checkers := b.Faults(begin), b.Checkers(begin); len(faults) > 0 || len(checkers) != 1 || checkers[0].Basis != Declared {
+		t.Errorf("got %q and %+v", faults, checkers)
 	}
 }
 
