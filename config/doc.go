@@ -12,4 +12,8 @@
 // Commands call Load, ParseTree and Write; all other packages receive a Config.
 // A Config is plain data. Nothing changes it after Load, so any number of
 // goroutines may read it.
+//
+// These packages lie below it:
+//
+//	setting  when a changed setting takes effect
 package config

@@ -48,4 +48,12 @@
 // receiveearly.go move a large blob while its author still reads it.
 // resume.go continues interrupted transfers.
 // window.go limits the content under way, and slowlinks.go chooses among peers with slow links.
+//
+// These packages lie below it:
+//
+//	blocks    finds the parts of an old version of a large file in the new one
+//	delta     the difference between two versions of a file
+//	homemark  marks the address of a target that begins in the home directory
+//	share     the same over a common mount
+//	target    brings hosts up to date that are no members
 package fallback

@@ -21,4 +21,10 @@
 //   - offline works on the data directory of a stopped node, and export reads what it has.
 //
 // Package cmd calls this package. Only one process can have a data directory open.
+//
+// These packages lie below it:
+//
+//	local    the socket between a command and its daemon
+//	offline  works on a stopped node: init, join, recover, restore
+//	status   the fields of `status --json`
 package node

@@ -33,4 +33,11 @@
 // Package node opens the Store and offers ApplyLocal to the other nodes. Package
 // syncer reads trees and proposes changesets through interfaces of its own. All
 // methods of Store are safe for concurrent use.
+//
+// These packages lie below it:
+//
+//	inline   packs the content of a small changeset for its log entry
+//	lease    how long a run of `gatesync lock` may rely on a lock, and when it expires
+//	machine  the deterministic state behind the log
+//	term     repeats the duties of a leader
 package raftstore

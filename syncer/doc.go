@@ -30,4 +30,21 @@
 //
 // status.go, differences.go, verify.go and settle.go answer the node, and rule.go
 // carries out operators' decisions.
+//
+// These packages lie below it:
+//
+//	deletions  how many files a gateway loses by a change, and whether the deletions are held
+//	deploy     makes one revision of what programs write into a tree, or puts the tree back
+//	loop       decides, path by path; no disk, clock or network
+//	lostedit   which edits that were taken back or overwritten a command reports, and fails for
+//	obsolete   ends the transfer of content that no path needs any more
+//	oldfiles   tells edits from a restored backup and from a new installation
+//	openfile   when a file that stays open for writing is complete
+//	operation  which operations on a tree run together, wait, or cancel each other
+//	product    recognizes a new installation of a gateway, and decides about the files of another version
+//	repair     why a change is held, and which held changes a repair must not spread
+//	rules      the cluster's rules of a tree, and how they combine with a node's settings
+//	tempname   the names that programs use while they write
+//	treelink   translates links between connected trees
+//	worktree   looks at a directory and changes it safely
 package syncer

@@ -4,9 +4,9 @@
 # The tests of these packages start real processes.
 process_packages='integration|integration/(nfs|gateways|guides)'
 # These packages start no goroutine, so the race detector finds nothing in them, and it makes them slow.
-sequential='integration/sim|sealed|delta|raftstore/machine|syncer/loop'
+sequential='integration/sim|internal/store/sealed|fallback/delta|raftstore/machine|syncer/loop'
 # These packages coordinate the operations on a tree.
-coordinate='node/(opener|internal/.*|trees|release)|internal/(mounts/(relocate|standby)|edits/(deploy|operation)|command/client|state/treestate)'
+coordinate='syncer/(deploy|operation)|internal/(trees(/(locks|relocate|samedeletion|standby|tree|treestate|trials))?|members/lineage|rollout/release|command/client)'
 # These packages start first, so that none of them runs alone at the end.
 longest_packages=(./integration/virtual ./node ./cmd/gatesync/cli ./syncer)
 # These tests of ./raftstore also run with the next format of the log (raftstore/machine/newest_next.go).

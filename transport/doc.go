@@ -44,4 +44,13 @@
 // join (DialJoin) and recover (DialAs) dial without listening. A Server is opened
 // with Listen, served by Run and closed by Close. Everything exported is safe for
 // concurrent use.
+//
+// These packages lie below it:
+//
+//	connset     accepts connections, and closes those of a host that floods a port
+//	linkstate   measures the links to the members, and derives deadlines from them
+//	minversion  which other gatesync programs are too old for this one
+//	pair        who the other of two members is, and the key by which a joiner proves its address
+//	skew        reads another node's clock from a failed handshake
+//	stall       timeouts that count from the last progress
 package transport

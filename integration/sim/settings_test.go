@@ -55,7 +55,7 @@ func fieldsSetByShippedCode(t *testing.T) map[string]string {
 		if err != nil {
 			return err
 		}
-		if entry.IsDir() && slices.Contains([]string{".git", "integration", "testdata", "testkit", "tools"}, entry.Name()) {
+		if entry.IsDir() && slices.Contains([]string{".git", "integration", "testdata", "testbed", "tools"}, entry.Name()) {
 			return fs.SkipDir
 		}
 		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {

@@ -11,4 +11,8 @@
 //
 // Package node registers the services. gRPC calls them on many goroutines at the same
 // time. Resync is also used without a daemon; one goroutine runs it.
+//
+// These packages lie below it:
+//
+//	remote  brings a command to another member, and records who did what
 package api

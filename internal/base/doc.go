@@ -1,7 +1,7 @@
-// Package base is the room of the small parts that all other rooms may use. It has no code of its own.
+// Package base has the small parts that all other packages may use. It has no code of its own.
 //
 //	atomicfile  replaces a file so that a crash leaves the old or the new one, and locks it for its editors
-//	await       waits for a condition, or for parallel calls
+//	await       the ways in which goroutines wait
 //	backoff     the delays between retries
 //	fatal       ends the process with a message, from any goroutine
 //	lists       finds, filters, converts and sums the items of a slice
@@ -9,15 +9,14 @@
 //	ordered     a B-tree behind an interface, so that few packages compile it
 //	periodic    background work at an interval
 //	pieces      a reader and a writer for content that travels in pieces
-//	presets     carries the presets of the kinds of gateway down to package manifest
+//	pulse       notices background loops that are stuck
 //	quote       puts the output of a program into a message so that visitors never see it
 //	realpath    resolves the links in a path that may not exist yet
 //	redact      removes passwords from messages
 //	remedy      the written form of a command that a message advises
-//	setting     when a changed setting takes effect
 //	smallfile   reads settings, token and pid files up to a size limit
 //	tasks       the goroutines and calls for which a Close waits
 //	text        names, numbers and durations for people
 //	versioned   reads the version in the name of a file
-//	xmlcheck    finds the mistakes for which Java refuses an XML document
+//	work        the progress, speed and remaining time of long work
 package base

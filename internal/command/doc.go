@@ -1,4 +1,4 @@
-// Package command is the room for the question: what does a command do? It has no code of its own.
+// Package command has the work of the commands. It has no code of its own.
 //
 //	checkup    the work of `gatesync doctor`, for the command and for other members
 //	client     the work of history, publish, deploy, rollback, revert, lock and wait

@@ -26,4 +26,9 @@
 // A daemon and the commands for a stopped node use it. Only the process that holds
 // the lock (Dir.Lock) may write. An OverlapGuard is safe for concurrent use;
 // everything else belongs to one goroutine at a time.
+//
+// These packages lie below it:
+//
+//	brief        the mark of a daemon that a command has started, and will stop again
+//	datadirtest  a data directory for tests
 package datadir

@@ -1,4 +1,4 @@
-// Package host is the room for the question: what does this machine allow? It has no code of its own.
+// Package host asks the kernel and the machine. It has no code of its own.
 //
 //	access       owners and groups by name; keeps a copy from being more open than its original
 //	account      users and groups, also through getent
@@ -15,5 +15,6 @@
 //	space        the free space of a disk, within the quota of this process
 //	system       the installed programs, the processes and the systemd units
 //	timerslack   lets the kernel fire the daemon's timers together, and keeps that from its children
+//	vfs          file operations that cannot leave one directory
 //	workers      finds a gateway's master, and whether it has replaced its workers after a reload
 package host

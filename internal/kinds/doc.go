@@ -1,4 +1,4 @@
-// Package kinds is the room for the question: what does this product do? It lists the kinds of gateway, and answers
+// Package kinds knows what each product does. It lists the kinds of gateway, and answers
 // questions about a tree by asking the right one.
 //
 // Each kind is a package below it, such as tomcat, with a line in kinds.go. The comment of each lists what it assumes, and the
@@ -11,6 +11,7 @@
 //	kindtest  the files of an installed gateway, for tests
 //	logtail   reads what a gateway adds to its log, also across rotations
 //	webprobe  sends the requests of health hooks, and judges the answers of sites
+//	xmlcheck  finds the mistakes for which Java refuses an XML document
 //
 // The daemon and the command line call it. It has no state that changes.
 package kinds

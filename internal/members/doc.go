@@ -6,4 +6,13 @@
 //
 // Package node makes one Members and starts its Run. All other methods are safe for
 // concurrent use.
+//
+// These packages lie below it:
+//
+//	certificates  signs and renews certificates of the cluster's own CA
+//	halt          when this node must stop: a recovered cluster, a copied directory, divergence
+//	leader        what only the leader decides: votes, stewards, pushers, the format and the CA
+//	lineage       compares two logs, and decides which one leads
+//	observer      gives the log to nodes that take no part in Raft
+//	peers         who is alive, and at which address
 package members

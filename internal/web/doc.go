@@ -7,4 +7,11 @@
 // the loopback address. Requests are answered at the same time, so a Source has to be
 // safe for concurrent use. A client that is slow or hangs holds up neither the others
 // nor the end of the daemon.
+//
+// These packages lie below it:
+//
+//	action   previews and carries out what the buttons of the page do
+//	browse   files, history, differences and the lists of other nodes, for the status page
+//	page     the status page
+//	session  the links of `gatesync open`, and the sessions that they begin
 package web

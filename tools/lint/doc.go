@@ -1,13 +1,11 @@
 // Lint checks the house rules of gatesync that no general linter knows:
 //
-//   - Imports point strictly down the levels in layers.go, whose packages are all in the
-//     map of docs/design/architecture.md.
-//   - Each package of internal is in a room, is listed in its doc.go, and depends on no higher room (rooms.go).
+//   - Imports point strictly down the layers (layers.go).
+//   - The map of docs/design/architecture.md has each folder, and a folder's doc.go lists its packages (folders.go).
 //   - Each package has a doc.go, and no file is longer than 500 lines. Outside of package
 //     main, there are no init functions, and nothing ends the process (files.go).
 //   - The pure packages use no disk, network, clock or randomness (pure.go).
-//   - The syncer, the node and the rooms below command import no kind of gateway, and spell none of WSO2's names (kinds.go).
-//   - The log is asked at run time only for methods that the daemon's wiring guarantees (logs.go).
+//   - The packages of the daemon import no kind of gateway, and spell none of WSO2's names (kinds.go).
 //   - No decision compares or searches a text for people (sentences.go).
 //   - cmp.Or chooses only among errors that exist already, and runs no later step (eagercalls.go).
 //   - All tests that integration/promises.md names exist, and it names all tests of

@@ -13,9 +13,11 @@ import (
 
 var (
 	// neutral matches the packages that work for any kind of gateway.
-	neutral = regexp.MustCompile(`^(syncer|node|internal/(base|host|edits|members|rollout|mounts|state|report))(/|$)`)
+	neutral = regexp.MustCompile(`^(syncer|node|internal/(api|base|datadir|host|members|report|rollout|store|trees))(/|$)`)
+	// examinesProducts matches the exceptions among them, which judge the set-up of each product.
+	examinesProducts = regexp.MustCompile(`^internal/report/doctor(/|$)`)
 	// forAllKinds matches those packages below internal/kinds that are no kind of gateway.
-	forAllKinds = regexp.MustCompile(`^(artifact|author|bypath|kind|kindtest|logtail|webprobe)(/|$)`)
+	forAllKinds = regexp.MustCompile(`^(artifact|author|bypath|kind|kindtest|logtail|webprobe|xmlcheck)(/|$)`)
 	// wso2Name matches the names of WSO2's products, parts and files, also inside an identifier.
 	wso2Name = regexp.MustCompile(
 		`(?i:wso2|synapse|carbon|axis2|userstores|api ?manager|integrator|\.(car|back)\b)|\bPublisher\b|(\b|[a-z])CARs?([A-Z][a-z]|\b)`)
@@ -39,7 +41,7 @@ func kindBreaches(pkgs []pkg) (breaches []string, err error) {
 	const remedy = "ask package internal/kinds, and add a trait if it has no answer"
 	for _, p := range pkgs {
 		dir := strings.TrimPrefix(p.ImportPath, module+"/")
-		if !neutral.MatchString(dir) {
+		if !neutral.MatchString(dir) || examinesProducts.MatchString(dir) {
 			continue
 		}
 

@@ -2,154 +2,75 @@ package main
 
 import (
 	"fmt"
-	"maps"
-	"os"
-	"path/filepath"
+	"path"
 	"slices"
 	"strings"
 )
 
-// level has the level of each directory outside the rooms. A package may only depend on packages of lower levels, also through
-// a room. A package below one of these directories has the same level, unless it has its own row.
-// docs/design/architecture.md says what each directory is for.
-var level = map[string]int{
-	"cluster":                       0,
-	"manifest":                      0,
-	"pulse":                         0,
-	"testkit":                       0,
-	"wait":                          0,
-	"work":                          0,
-	"xmlmeaning":                    0,
-	"config":                        1,
-	"proto":                         1,
-	"records":                       1,
-	"vfs":                           1,
-	"blob":                          2,
-	"checkout":                      2,
-	"delta":                         2,
-	"history":                       2,
-	"sealed":                        2,
-	"syncer/loop":                   2,
-	"cmd/gatesync/internal/agent":   3,
-	"fallback":                      3,
-	"fallback/share":                3, // beside fallback, which declares what it needs of it
-	"raftstore/machine":             3,
-	"syncer/worktree":               3,
-	"transport":                     3,
-	"cmd/gatesync/internal/systemd": 4,
-	"fallback/target":               4,
-	"transport/skew":                4,
-	"node/local":                    4,
-	"internal/rollout/release":      4,
-	"raftstore":                     4,
-	"syncer":                        4,
-	"backup":                        5,
-	"cmd/gatesync/internal/push":    5,
-	"internal/datadir":              5,
-	"internal/rollout/ready":        5,
-	"internal/trees":                5,
-	"internal/report/why":           5,
-	"cmd/gatesync/internal/rsync":   6,
-	"internal/members/certificates": 6,
-	"internal/trees/content":        6,
-	"internal/trees/export":         6,
-	"internal/trees/locks":          6,
-	"internal/members/observer":     6,
-	"internal/members/peers":        6,
-	"internal/trees/samedeletion":   7,
-	"internal/trees/trials":         7,
-	"internal/members/leader":       7,
-	"internal/members":              7,
-	"node/status":                   7,
-	"cmd/gatesync/internal/demo":    8,
-	"internal/members/halt":         8,
-	"doctor":                        9,
-	"internal/trees/tree":           10,
-	"node/offline":                  10,
-	"web":                           10,
-	"cmd/gatesync/internal/top":     11,
-	"cmd/gatesync/internal/up":      11,
-	"internal/api":                  11,
-	"internal/members/lineage":      11,
-	"internal/trees/opener":         11,
-	"internal/report":               11,
-	"node":                          12,
-	"cmd":                           13,
-	"integration":                   15,
+// layers orders the folders, the lowest first. A package may import only those of lower layers, and those of its own entry.
+// An entry includes the folders below it, unless these have entries of their own.
+var layers = [][]string{
+	{
+		"internal/base", "internal/host/account", "internal/host/reserve", "internal/kinds/xmlcheck", "internal/testbed/gen",
+		"syncer/tempname",
+	},
+	{"cluster", "manifest", "xmlmeaning"},
+	{"internal/base/text", "proto", "syncer/oldfiles", "syncer/repair"},
+	{"cmd/gatesync/internal/agent", "config", "internal/kinds/artifact", "raftstore/inline", "raftstore/lease"},
+	{"internal/host", "syncer/treelink"},
+	{"blob", "checkout", "internal/kinds", "internal/store", "transport"},
+	{"syncer/deletions", "syncer/openfile", "syncer/product"},
+	{"history"},
+	{"internal/rollout"},
+	{"raftstore/machine", "syncer/loop", "syncer/lostedit"},
+	{"internal/rollout/planner", "node/local", "raftstore", "syncer/worktree"},
+	{"backup", "internal/report/why", "internal/rollout/ready", "syncer"},
+	{"fallback", "internal/datadir", "internal/rollout/release", "internal/web/browse"},
+	{"fallback/target"},
+	{"internal/members"},
+	{"internal/rollout/control", "internal/trees"},
+	{"node/status"},
+	{"internal/report/diagnosis", "internal/trees/tree"},
+	{"internal/command", "internal/report/doctor", "internal/report/public"},
+	{"internal/api", "internal/report/overview", "node/offline"},
+	{"internal/command/checkup", "internal/members/lineage", "internal/web"},
+	{"internal/report"},
+	{"node"},
+	{"cmd"},
+	{"internal/testbed"},
+	{"integration"},
 }
 
-// layerBreaches reports each package outside the rooms with a dependency that does not point strictly down. Packages of one
-// family, which means below the same row, may import each other, because Go itself forbids cycles.
+// pointDown is the remedy for an import in the wrong direction.
+const pointDown = "imports point strictly down; declare a small interface where it is used"
+
+// layerBreaches reports each package with an import that does not point strictly down.
 func layerBreaches(pkgs []pkg) (breaches []string) {
 	for _, p := range pkgs {
-		if _, isInRoom := roomOf(p.ImportPath); isInRoom {
-			continue
-		}
-		from, ok := family(p.ImportPath)
-		if !ok {
-			breaches = append(breaches, fmt.Sprintf("%s: has no level; give it a row in tools/lint/layers.go and in %s", p.ImportPath, mapPage))
+		from, fromLayer := entryOf(p.ImportPath)
+		if fromLayer < 0 {
+			breaches = append(breaches, fmt.Sprintf("%s: has no layer; give it an entry in tools/lint/layers.go", p.ImportPath))
 			continue
 		}
 
-		for _, dependency := range p.dependencies() {
-			to, ok := family(dependency)
-			if ok && to != from && level[to] >= level[from] {
-				breaches = append(breaches, fmt.Sprintf("%s (level %d) depends on %s (level %d): %s",
-					p.ImportPath, level[from], dependency, level[to], pointDown))
-				break
+		for _, imported := range p.Imports {
+			if to, toLayer := entryOf(imported); to != from && toLayer >= fromLayer {
+				breaches = append(breaches, fmt.Sprintf("%s (layer %d) imports %s (layer %d): %s",
+					p.ImportPath, fromLayer, imported, toLayer, pointDown))
 			}
 		}
 	}
 	return breaches
 }
 
-// pointDown is the remedy for an import in the wrong direction.
-const pointDown = "imports point strictly down; declare a small interface where it is used"
-
-// mapPage has the map of the packages. A row is indented if its package lies in the one above.
-const mapPage = "docs/design/architecture.md"
-
-// mapBreaches reports each row of level that the map of the packages lacks.
-func mapBreaches(dir string) (breaches []string, err error) {
-	text, err := os.ReadFile(filepath.Join(dir, mapPage))
-	if err != nil {
-		return nil, err
-	}
-	mapped, above := map[string]bool{}, ""
-	for line := range strings.Lines(string(text)) {
-		names, _, _ := strings.Cut(strings.TrimLeft(line, " "), "  ")
-		for name := range strings.SplitSeq(names, ", ") {
-			if strings.HasPrefix(line, "  ") {
-				name = above + "/" + name
-			} else {
-				above = name
-			}
-			mapped[name] = true
+// entryOf returns the entry of layers that includes a package, and its layer. That is -1 for a package without an entry.
+func entryOf(importPath string) (entry string, layer int) {
+	entry, isOwn := strings.CutPrefix(importPath, module+"/")
+	for isOwn && entry != "." {
+		if layer := slices.IndexFunc(layers, func(entries []string) bool { return slices.Contains(entries, entry) }); layer >= 0 {
+			return entry, layer
 		}
+		entry = path.Dir(entry)
 	}
-	for _, row := range slices.Sorted(maps.Keys(level)) {
-		if !mapped[row] && row != "cmd" { // which has a row for each program
-			breaches = append(breaches, fmt.Sprintf("%s: the map of the packages lacks %s", mapPage, row))
-		}
-	}
-	return breaches, nil
-}
-
-// family returns the row that applies to a package, which is the one of its nearest parent
-// directory.
-func family(importPath string) (row string, ok bool) {
-	rel, ok := strings.CutPrefix(importPath, module+"/")
-	if !ok {
-		return "", false
-	}
-	for {
-		if _, ok := level[rel]; ok {
-			return rel, true
-		}
-		i := strings.LastIndexByte(rel, '/')
-		if i < 0 {
-			return "", false
-		}
-		rel = rel[:i]
-	}
+	return "", -1
 }

@@ -16,11 +16,11 @@ func TestLayerBreaches(t *testing.T) {
 		want       string // part of the breach; "" for none
 	}{
 		{"down", "syncer", []string{"manifest", "internal/host/vfs/errorfs"}, ""},
-		{"family", "internal/host/vfs/errorfs", []string{"vfs"}, ""},
-		{"a program uses the testkit", "cmd/gatesync", []string{"internal/testbed/gen"}, ""},
+		{"the same entry", "internal/host/vfs/errorfs", []string{"internal/host/vfs"}, ""},
+		{"an entry below another", "syncer/loop", []string{"syncer"}, "strictly down"},
 		{"up", "manifest", []string{"blob"}, "strictly down"},
-		{"sideways", "syncer", []string{"raftstore"}, "strictly down"},
-		{"stranger", "helpers", nil, "no level"},
+		{"sideways", "blob", []string{"transport"}, "strictly down"},
+		{"stranger", "helpers", nil, "no layer"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -157,26 +157,6 @@ func TestDocumentBreaches(t *testing.T) {
 			}
 			expect(t, got, tt.want)
 		})
-	}
-}
-
-func TestMapBreaches(t *testing.T) {
-	page, err := os.ReadFile("../../" + mapPage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	without := strings.Replace(string(page), "\n  worktree ", "\n  other ", 1)
-	for text, want := range map[string]string{string(page): "", without: "lacks syncer/worktree"} {
-		dir := t.TempDir()
-		file := filepath.Join(dir, mapPage)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
-			t.Fatal(err)
-		}
-		got, err := mapBreaches(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		expect(t, got, want)
 	}
 }
 

@@ -20,14 +20,10 @@ type pkg struct {
 	Name         string
 	Dir          string
 	Imports      []string
-	Deps         []string
 	GoFiles      []string
 	TestGoFiles  []string
 	XTestGoFiles []string
 }
-
-// dependencies returns the imports of a package first, and then all that it depends on.
-func (p pkg) dependencies() []string { return slices.Concat(p.Imports, p.Deps) }
 
 func main() {
 	if len(os.Args) != 2 {
@@ -56,12 +52,10 @@ func lint(dir string) (breaches []string, err error) {
 
 	rules := []func() ([]string, error){
 		func() ([]string, error) { return layerBreaches(pkgs), nil },
-		func() ([]string, error) { return roomBreaches(pkgs), nil },
-		func() ([]string, error) { return unlistedInRooms(dir, pkgs) },
+		func() ([]string, error) { return folderBreaches(dir, pkgs) },
 		func() ([]string, error) { return fileBreaches(pkgs) },
 		func() ([]string, error) { return pureBreaches(pkgs) },
 		func() ([]string, error) { return guaranteeBreaches(dir, pkgs) },
-		func() ([]string, error) { return mapBreaches(dir) },
 		func() ([]string, error) { return sentenceBreaches(pkgs) },
 		func() ([]string, error) { return eagerCallBreaches(dir, pkgs) },
 		func() ([]string, error) { return kindBreaches(pkgs) },
@@ -79,7 +73,7 @@ func lint(dir string) (breaches []string, err error) {
 
 // list returns all packages below dir. flags are those of `go list`.
 func list(dir string, flags ...string) ([]pkg, error) {
-	const fields = "-json=ImportPath,Name,Dir,Imports,Deps,GoFiles,TestGoFiles,XTestGoFiles"
+	const fields = "-json=ImportPath,Name,Dir,Imports,GoFiles,TestGoFiles,XTestGoFiles"
 	cmd := exec.Command("go", slices.Concat([]string{"list", fields}, flags, []string{"./..."})...)
 	cmd.Dir = dir
 	var stderr bytes.Buffer

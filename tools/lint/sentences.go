@@ -29,7 +29,7 @@ var sentenceReaders = []string{
 }
 
 var (
-	unshipped = regexp.MustCompile(`^(integration|testkit|internal/testbed)/`)
+	unshipped = regexp.MustCompile(`^(integration|internal/testbed)/`)
 	word      = regexp.MustCompile(`[a-z]{2}\S*`)
 	searches  = regexp.MustCompile(`^(strings|slices)\.(Contains|(Has|Cut)(Prefix|Suffix)|Index|LastIndex|EqualFold)$`)
 	// forPeople matches the variables, fields and methods that hold a sentence.
