@@ -203,5 +203,8 @@ func (s *localService) checkHeldContent(ctx context.Context, d manifest.Digest) 
 			}
 		}
 	}
-	return cmp.Or(failed, notFound("the node has not read this edit yet, or does not hold it any more"))
+	if failed != nil {
+		return failed
+	}
+	return notFound("the node has not read this edit yet, or does not hold it any more")
 }
