@@ -23,7 +23,7 @@ func (s *localService) CompareSites(ctx context.Context, req *pb.CompareSitesReq
 }
 
 // untested lists what the gateways could not test of the newest changes.
-func (w *waiter) untested() (lines []string) {
+func (w *waiter) untested(answers []*memberAnswer) (lines []string) {
 	for _, t := range w.concerned(w.cfg.Trees.All()) {
 		switch rev := t.Release.Untried(); {
 		case rev == 0 || rev < w.command.Revision:
@@ -36,7 +36,7 @@ func (w *waiter) untested() (lines []string) {
 
 	var sites []string
 	nodes := map[string][]string{}
-	for _, a := range w.answers {
+	for _, a := range answers {
 		for _, site := range a.untestedSites() {
 			sites = lists.AppendNew(sites, site)
 			nodes[site] = lists.AppendNew(nodes[site], a.member.Name)

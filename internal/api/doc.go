@@ -14,5 +14,6 @@
 //
 // These packages lie below it:
 //
+//	proof   decides whether the gateways run a revision; pure
 //	remote  brings a command to another member, and records who did what
 package api

@@ -37,6 +37,7 @@ type localLog interface {
 	CaughtUp() bool
 	Quorum() bool
 	Tokens() []machine.Token
+	TreesOf(node string) *pb.MemberTrees
 	Secrets() *pb.StoredSecrets
 	Locks() []*pb.Lock
 	Shares(tree string) cluster.Shares

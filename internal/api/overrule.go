@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/api/proof"
 	"github.com/gatesync/gatesync/internal/rollout/planner"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/internal/trees"
@@ -38,7 +39,7 @@ func (s *localService) heldByHealth(ctx context.Context, t *trees.Tree) (changes
 // justTakenBack returns this node's changes with which a gateway has just failed. It waits for the end of a failing trial.
 func (s *localService) justTakenBack(ctx context.Context, t *trees.Tree) (changes []manifest.Change) {
 	if t.Release.Health().Failure.ByEdit {
-		ctx, cancel := context.WithTimeout(ctx, verdictTimeout)
+		ctx, cancel := context.WithTimeout(ctx, proof.VerdictTime)
 		defer cancel()
 		_ = s.waitOwnRollouts(ctx, 0) // the log has the result
 	}

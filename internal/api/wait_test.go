@@ -16,12 +16,14 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/api/proof"
 	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/members/peers"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/internal/trees/content"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // memberLog is a log with members and without a quorum.
@@ -34,12 +36,45 @@ func (l memberLog) Members() []cluster.Member             { return l.members }
 func (memberLog) Quorum() bool                            { return false }
 func (memberLog) Revision() manifest.Revision             { return 7 }
 func (memberLog) Barrier(context.Context) error           { return errors.New("nobody asks without a quorum") }
+func (memberLog) Trees() []machine.TreeInfo               { return nil }
+func (memberLog) TreesOf(string) *pb.MemberTrees          { return nil }
+func (memberLog) Oldest() manifest.Revision               { return 1 }
 func (memberLog) Locks() []*pb.Lock                       { return nil }
 func (memberLog) TakenBack(string) (manifest.Commit, int) { return manifest.Commit{}, 0 }
 func (memberLog) TookBack(string, manifest.Revision) bool { return false }
 
-func peersOf(members ...cluster.Member) *peers.Heartbeats {
-	return peers.New(peers.Config{Self: "n-1", Members: func() []cluster.Member { return members }})
+func peersOf(t *testing.T, members ...cluster.Member) *peers.Heartbeats {
+	return peers.New(peers.Config{
+		Self: "n-1", Members: func() []cluster.Member { return members }, Dial: failingDialer{},
+		Book:  peers.OpenBook(t.TempDir()+"/book", nil),
+		State: func(context.Context) *pb.NodeState { return &pb.NodeState{} },
+	})
+}
+
+// answerOf returns what a wait for revision 7 says about some members, by their names.
+func answerOf(ctx context.Context, s *localService, names ...string) (*pb.WaitResponse, error) {
+	w := &waiter{localService: s, req: &pb.WaitRequest{Revision: 7, Only: names}}
+	c := w.ask(ctx, 7)
+	return c.response(c.await(ctx, ctx))
+}
+
+// responseTo returns what a wait for revision 7 says about one answer, if the member's last heartbeat has some state.
+func responseTo(t *testing.T, a *memberAnswer, state *pb.NodeState) *pb.WaitResponse {
+	t.Helper()
+	a.member = cluster.Member{ID: "n-2", Name: "gw2"}
+	s := &localService{cfg: LocalConfig{Self: "n-1", Log: quorumLog{}, Peers: peersOf(t, a.member), Trees: &trees.Set{}}}
+	if err := s.cfg.Peers.Hear(a.member.ID, state, nil); err != nil {
+		t.Fatal(err)
+	}
+
+	c := &collection{waiter: &waiter{localService: s, req: &pb.WaitRequest{}}, rev: 7, answers: []*memberAnswer{a}}
+	facts := c.facts(true)
+	facts.Outlook = &proof.Outlook{Since: facts.Now.Add(-time.Hour)}
+	res, err := c.response(proof.Decide(facts))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return res
 }
 
 // The answer lists silent members by name, in whatever order the others reply. A silent member gets
@@ -47,7 +82,7 @@ func peersOf(members ...cluster.Member) *peers.Heartbeats {
 func TestWaitNamesMembersInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := []cluster.Member{{ID: "n-5", Name: "gw3"}, {ID: "n-7", Name: "gw1"}, {ID: "n-6", Name: "gw2"}, {ID: "n-8", Name: "gw4"}}
-		s := &localService{cfg: LocalConfig{Self: "n-1", Log: memberLog{members: all}, Peers: peersOf(all...)}}
+		s := &localService{cfg: LocalConfig{Self: "n-1", Log: memberLog{members: all}, Peers: peersOf(t, all...), Trees: &trees.Set{}}}
 		begun := time.Now()
 		time.AfterFunc(answerTimeout/2, func() {
 			held := []*pb.TreeState{{Name: "server", Unfit: true, Held: 1, RootLost: true}}
@@ -55,8 +90,8 @@ func TestWaitNamesMembersInOrder(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		answers, err := s.waitMembers(t.Context(), 7, &pb.WaitRequest{Only: []string{"gw1", "gw2", "gw3", "gw4"}})
-		if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetDead(), []string{"gw1", "gw2", "gw3"}) ||
+		res, err := answerOf(t.Context(), s, "gw1", "gw2", "gw3", "gw4")
+		if err != nil || !slices.Equal(res.GetDead(), []string{"gw1", "gw2", "gw3"}) ||
 			time.Since(begun) != answerTimeout {
 			t.Errorf("%q after %s, %v", res.GetDead(), time.Since(begun), err)
 		}
@@ -78,7 +113,7 @@ func (e *events) summary() *pb.Summary          { return e.all[len(e.all)-1].Get
 // says so. If the node has not read its log since the start, verify fails.
 func TestVerifyWithoutAQuorum(t *testing.T) {
 	read := false
-	s := &localService{cfg: LocalConfig{Log: memberLog{}, Peers: peersOf(), Trees: &trees.Set{}, KnowsCommitted: func() bool { return read }}}
+	s := &localService{cfg: LocalConfig{Log: memberLog{}, Peers: peersOf(t), Trees: &trees.Set{}, KnowsCommitted: func() bool { return read }}}
 	out := &events{ctx: t.Context()}
 	if err := s.Verify(&pb.VerifyRequest{}, out); !errors.Is(err, cluster.ErrNoQuorum) || len(out.all) != 0 {
 		t.Errorf("nothing is known: %v, %d events", err, len(out.all))
@@ -96,9 +131,9 @@ func TestVerifyWithoutAQuorum(t *testing.T) {
 
 // The answer to `wait` names the content that a member lacks.
 func TestWaitNamesContentThatNobodyHas(t *testing.T) {
-	late := &memberAnswer{member: cluster.Member{Name: "gw1"}, err: context.DeadlineExceeded, lacks: []string{"blob 12 of server: a.xml"}}
-	if why := waitResponse(7, []*memberAnswer{late}, nil).GetWhy(); len(why) != 1 ||
-		!strings.Contains(why[0], "gw1 lacks blob 12 of server: a.xml") {
+	lacking := &pb.NodeState{Id: "n-2", Lacks: []string{"blob 12 of server: a.xml"}}
+	why := responseTo(t, &memberAnswer{err: errAwaited}, lacking).GetWhy()
+	if len(why) != 1 || !strings.Contains(why[0], "gw2 lacks blob 12 of server: a.xml") {
 		t.Errorf("wait says %q", why)
 	}
 }
@@ -134,7 +169,7 @@ func (quorumLog) Quorum() bool { return true }
 func TestWaitTellsLateMembersFromSilentOnes(t *testing.T) {
 	late := cluster.Member{ID: "n-2", Name: "gw2"}
 	s := &localService{cfg: LocalConfig{
-		Self: "n-1", Log: quorumLog{memberLog{members: []cluster.Member{late}}}, Peers: peersOf(late), Dial: newExpiringDialer(t),
+		Self: "n-1", Log: quorumLog{memberLog{members: []cluster.Member{late}}}, Peers: peersOf(t, late), Dial: newExpiringDialer(t),
 		Trees: &trees.Set{}, Lacking: func() []string { return nil },
 	}}
 	if err := s.cfg.Peers.Hear("n-2", &pb.NodeState{Id: "n-2"}, nil); err != nil {
@@ -142,8 +177,7 @@ func TestWaitTellsLateMembersFromSilentOnes(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	answers, err := s.waitMembers(ctx, 7, &pb.WaitRequest{Only: []string{"gw2"}})
-	if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetLate(), []string{"gw2"}) {
+	if res, err := answerOf(ctx, s, "gw2"); err != nil || !slices.Equal(res.GetLate(), []string{"gw2"}) {
 		t.Errorf("%v, %v", res, err)
 	}
 }
@@ -160,8 +194,8 @@ func TestWaitCountsWhatTheGatewayRuns(t *testing.T) {
 		"apply of a later one waits": {&pb.GatewayState{Placed: 8, Loaded: 7, Healthy: 7, Waits: "a typo"}, true},
 		"its path is held":           {&pb.GatewayState{Placed: 7, Loaded: 7, Healthy: 7, Held: 7}, false},
 	} {
-		a := &memberAnswer{member: cluster.Member{Name: "gw2"}, trees: []*pb.TreeState{{Name: "server", Gateway: c.gateway}}}
-		res := waitResponse(7, []*memberAnswer{a}, nil)
+		a := &memberAnswer{trees: []*pb.TreeState{{Name: "server", Gateway: c.gateway}}}
+		res := responseTo(t, a, &pb.NodeState{Id: "n-2"})
 		if (len(res.GetApplied()) == 1) != c.applied || (len(res.GetHeld()) == 0) != c.applied || len(res.GetLate()) > 0 {
 			t.Errorf("%s: %v", name, res)
 		}
@@ -196,14 +230,14 @@ func (frozenDialer) Dial(ctx context.Context, _ cluster.NodeID) (*grpc.ClientCon
 func TestWaitNoticesAMemberThatFreezes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := cluster.Member{ID: "n-2", Name: "gw2"}
-		s := &localService{cfg: LocalConfig{Self: "n-1", Log: memberLog{members: []cluster.Member{m}}, Peers: peersOf(m), Dial: frozenDialer{}}}
+		s := &localService{cfg: LocalConfig{Self: "n-1", Log: memberLog{members: []cluster.Member{m}}, Peers: peersOf(t, m), Dial: frozenDialer{}}}
 		if err := s.cfg.Peers.Hear(m.ID, &pb.NodeState{Id: "n-2"}, nil); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		begun := time.Now()
-		_, err := s.waitOne(ctx, m.ID, &pb.AppliedRequest{Revision: 7})
+		_, err := (&waiter{localService: s}).askMember(ctx, m.ID, &pb.AppliedRequest{Revision: 7})
 		if took := time.Since(begun); !errors.Is(err, errSilent) || took <= answerTimeout || took > 2*answerTimeout {
 			t.Errorf("%v after %s", err, took)
 		}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,13 +23,10 @@ func (w *waiter) noteTrials(rev manifest.Revision) {
 	}
 }
 
-// rolloutRound is the round of a wait for a rollout alone. It asks no member, and reads their last reports.
-func (w *waiter) rolloutRound(ctx context.Context, rev manifest.Revision) *pb.WaitResponse {
-	w.noteTrials(rev)
-	failure := w.waitRolloutSteps(ctx, w.req, rev)
-	res := waitResponse(rev, nil, failure)
-	if failure != nil || len(w.trials) == 0 || len(w.untested()) > 0 {
-		return res
+// unconfirmedByReports is unconfirmedTrials for a wait for a rollout alone. It asks no member, and reads their last reports.
+func (w *waiter) unconfirmedByReports(rev manifest.Revision, failure error) []string {
+	if failure != nil || len(w.trials) == 0 || len(w.untested(nil)) > 0 {
+		return nil
 	}
 
 	var reports []*memberAnswer
@@ -40,8 +36,7 @@ func (w *waiter) rolloutRound(ctx context.Context, rev manifest.Revision) *pb.Wa
 		}
 	}
 	w.addArtifacts(reports, rev)
-	res.Untested = w.unconfirmedTrials(reports, rev)
-	return res
+	return w.unconfirmedTrials(reports, rev)
 }
 
 // unconfirmedTrials describes the noted rollouts whose canaries have confirmed nothing about a file.

@@ -32,14 +32,16 @@ func (*youngLog) Members() []cluster.Member {
 	return []cluster.Member{{ID: "n-1", Name: "joiner"}, {ID: "n-2", Name: "founder"}}
 }
 
-func (*youngLog) Quorum() bool                      { return true }
-func (*youngLog) Barrier(ctx context.Context) error { return ctx.Err() }
-func (*youngLog) Oldest() manifest.Revision         { return 1 }
-func (*youngLog) Trees() []machine.TreeInfo         { return nil }
-func (*youngLog) View(string) (manifest.View, bool) { return manifest.View{}, false }
-func (*youngLog) Watch() (<-chan struct{}, func())  { return nil, func() {} }
-func (l *youngLog) Leader() (cluster.NodeID, bool)  { return l.leader, true }
-func (l *youngLog) Revision() manifest.Revision     { return manifest.Revision(l.revision.Load()) }
+func (*youngLog) TreesOf(string) *pb.MemberTrees          { return nil }
+func (*youngLog) TakenBack(string) (manifest.Commit, int) { return manifest.Commit{}, 0 }
+func (*youngLog) Quorum() bool                            { return true }
+func (*youngLog) Barrier(ctx context.Context) error       { return ctx.Err() }
+func (*youngLog) Oldest() manifest.Revision               { return 1 }
+func (*youngLog) Trees() []machine.TreeInfo               { return nil }
+func (*youngLog) View(string) (manifest.View, bool)       { return manifest.View{}, false }
+func (*youngLog) Watch() (<-chan struct{}, func())        { return nil, func() {} }
+func (l *youngLog) Leader() (cluster.NodeID, bool)        { return l.leader, true }
+func (l *youngLog) Revision() manifest.Revision           { return manifest.Revision(l.revision.Load()) }
 
 func (l *youngLog) Since(_ string, after manifest.Revision) ([]manifest.Commit, bool) {
 	if after >= l.Revision() {
@@ -155,7 +157,12 @@ func TestALateReportHidesNoTakeBack(t *testing.T) {
 		s.cfg.Log = log
 
 		w := &waiter{localService: s, req: &pb.WaitRequest{}, trials: map[string]manifest.Rollout{}}
-		res, err := w.roundAfterImports(t.Context(), t.Context(), 0)
+		rev, err := w.fence(t.Context(), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := w.ask(t.Context(), rev)
+		res, err := c.response(c.await(t.Context(), t.Context()))
 		if err != nil || res.GetRolloutOutcome().GetTakenBackBy() != 2 {
 			t.Errorf("the answer is %v, and the error is %v", res, err)
 		}

@@ -14,6 +14,19 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
+// stateOf returns what a node reports of a tree whose gateway is in some condition.
+func stateOf(tree string, condition serving.Condition) []*pb.TreeState {
+	state := &pb.TreeState{Name: tree, Gateway: &pb.GatewayState{Condition: string(condition)}}
+	switch condition {
+	case serving.Stopped, serving.Fails:
+		state.Failed = "the gateway " + condition.Describe()
+	case serving.Drained:
+		state.Gateway = &pb.GatewayState{Condition: string(serving.Serves), Drained: true}
+	default:
+	}
+	return []*pb.TreeState{state}
+}
+
 // twoObservers is the log and the topology of a voter with two observers.
 type twoObservers struct{ *youngLog }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/api/proof"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/internal/trees"
@@ -57,7 +58,7 @@ func (w *waiter) mayAcquit(back manifest.Commit) bool {
 	state := lists.Named(w.treesOf(cluster.NodeID(back.FailedOn)), back.Tree)
 	g := state.GetGateway()
 	stillProbes := state.GetHealth().GetBusy() && g.GetWaits() == ""
-	if age > verdictTimeout && !stillProbes && !g.GetOffers() {
+	if age > proof.VerdictTime && !stillProbes && !g.GetOffers() {
 		return false
 	}
 
@@ -88,7 +89,7 @@ func (w *waiter) failsInTrial(a *memberAnswer) bool {
 		return r != nil && r.State != manifest.RolloutPaused && r.UpTo(string(a.member.ID)) > r.Base
 	}
 	last := w.lastTakeBack()
-	recovers := last.Revision > w.begunAt || time.Since(time.Unix(0, last.Time)).Abs() < holdNewsTimeout
+	recovers := last.Revision > w.begunAt || time.Since(time.Unix(0, last.Time)).Abs() < proof.NewsTime
 	return len(w.req.GetOnly()) == 0 && slices.ContainsFunc(a.trees, a.hookFailed) &&
 		(slices.ContainsFunc(treeNames(w.cfg.Log, ""), tries) || recovers)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/kinds/artifact/wire"
+	"github.com/gatesync/gatesync/internal/rollout/serving"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport/linkstate"
@@ -140,5 +141,15 @@ func withIdleTimeout(parent context.Context, timeout time.Duration, active func(
 			}
 		}
 		c.err = context.DeadlineExceeded
+	})
+}
+
+// awaitsGateway reports whether the gateway of a live member is on its way, in one tree or ("") in any.
+func (s *localService) awaitsGateway(tree string) bool {
+	return slices.ContainsFunc(s.cfg.Log.Members(), func(m cluster.Member) bool {
+		isAlive := m.ID == s.cfg.Self || s.cfg.Peers.Alive(m.ID)
+		return isAlive && slices.ContainsFunc(s.treesOf(m.ID), func(t *pb.TreeState) bool {
+			return (tree == "" || tree == t.GetName()) && serving.DespiteDrain(t).IsOnItsWay()
+		})
 	})
 }

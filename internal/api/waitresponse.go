@@ -5,127 +5,177 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
-	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/api/proof"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/rollout/serving"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// memberAnswer is the result of waiting for one member.
-type memberAnswer struct {
-	member    cluster.Member
-	tree      string // the tree whose hooks matter; "" means all trees
-	err       error  // nil: its hooks have a result for the revision, or apply cannot run
-	trees     []*pb.TreeState
-	artifacts []*pb.NodeArtifact
-	// isPassable is set if the wait may go on without the member's gateway. passedOver says how that stands, if the wait does.
-	isPassable bool
-	passedOver serving.Condition
-	wasLeftOut atomic.Bool // at some moment of the round, that has held
-	// These come from its last hello, if it has not answered.
-	applied uint64
-	lacks   []string // content that no live member has
-}
-
 const hooksRun = "the files are there, and the hooks still run"
 
 func notLoaded(waits string) string { return "the gateway was not reloaded, because " + waits }
 
-// waitResponse sums up the answers of the members. rollout says why a rollout has not ended well.
-func waitResponse(rev manifest.Revision, answers []*memberAnswer, rollout error) *pb.WaitResponse {
-	res := &pb.WaitResponse{Revision: uint64(rev), RolloutOutcome: rolloutOutcome(rollout)}
-	for _, a := range answers {
-		a.addTo(res)
+// response words a verdict. It shows a failure unless the verdict is a proof.
+func (c *collection) response(v proof.Verdict) (*pb.WaitResponse, error) {
+	answers := c.counted(v)
+	res := &pb.WaitResponse{Revision: uint64(c.rev)}
+	for i, a := range answers {
+		c.addMember(res, a, c.outcomeOf(c.answers[i], v.Members[i]))
+		if v.Members[i].Standing == proof.Needed {
+			res.Why = append(res.Why, a.member.Name+": it does not answer, and no other gateway has the revision")
+		}
 	}
+
+	rollout := c.rollout
+	isUnexplained := len(res.GetLate())+len(res.GetHeld()) == 0 && !slices.ContainsFunc(res.GetNodes(), hasReason)
+	awaitsReturn := c.req.GetAll() && len(res.GetDead()) > 0
+	if rollout == nil && isUnexplained && !awaitsReturn && v.Result != proof.Proven {
+		rollout = fmt.Errorf("the outcome of revision %d is still open: see `gatesync rollout status`", c.rev)
+	}
+	addRollout(res, rollout)
+	if c.req.GetRolloutOnly() {
+		res.Untested = c.unconfirmedByReports(c.rev, rollout)
+		return res, nil
+	}
+	if (len(res.GetLate()) > 0 || rollout != nil) && !c.cfg.Log.Quorum() {
+		return nil, c.noQuorum()
+	}
+
+	c.addRemarks(res, answers)
+	sortResponse(res)
+	return res, nil
+}
+
+func hasReason(n *pb.NodeOutcome) bool { return n.GetReason() != pb.NodeOutcome_NONE }
+
+// addRollout adds why the rollouts have not ended well, which may be nil.
+func addRollout(res *pb.WaitResponse, failure error) {
+	res.RolloutOutcome = rolloutOutcome(failure)
+	if failure != nil {
+		res.Rollout = failure.Error()
+		res.Early = res.GetEarly() || isObstacle(failure)
+		res.Why = append(res.Why, failure.Error())
+	}
+}
+
+// addRemarks adds what the wait has not covered.
+func (c *collection) addRemarks(res *pb.WaitResponse, answers []*memberAnswer) {
+	res.Untested = c.untested(answers)
+	if res.GetRollout() == "" && len(res.GetUntested()) == 0 {
+		res.Untested = c.unconfirmedTrials(answers, c.rev)
+	}
+
+	for _, t := range c.concerned(c.cfg.Trees.All()) {
+		name := t.Config.Name
+		res.StillOpen = append(res.StillOpen, c.stillOpen(name)...)
+		if !t.Release.HasHooks() && !slices.ContainsFunc(res.GetHooks(), func(h *pb.NodeHooks) bool { return h.GetTree() == name }) {
+			res.WithoutHooks = append(res.WithoutHooks, name)
+		}
+	}
+}
+
+func sortResponse(res *pb.WaitResponse) {
 	slices.SortFunc(res.Nodes, func(a, b *pb.NodeOutcome) int { return cmp.Compare(a.GetName(), b.GetName()) })
-	if rollout != nil {
-		res.Rollout, res.Early = rollout.Error(), res.GetEarly() || isObstacle(rollout)
-		res.Why = append(res.Why, rollout.Error())
-	}
 	for _, texts := range [][]string{res.Applied, res.Late, res.Dead, res.Why, res.Held, res.Failed} {
 		slices.Sort(texts)
 	}
 	slices.SortFunc(res.Hooks, func(a, b *pb.NodeHooks) int {
 		return cmp.Or(cmp.Compare(a.GetNode(), b.GetNode()), cmp.Compare(a.GetTree(), b.GetTree()))
 	})
-	return res
 }
 
-// outcome returns the state of the member for a revision, with the most serious reason.
-func (a *memberAnswer) outcome(rev uint64) (pb.NodeOutcome_State, pb.NodeOutcome_Reason) {
-	state := pb.NodeOutcome_APPLIED
-	switch {
-	case errors.Is(a.err, errSilent):
-		return pb.NodeOutcome_OFFLINE, pb.NodeOutcome_NONE
-	case isObstacle(a.err):
-		return pb.NodeOutcome_LATE, pb.NodeOutcome_OBSTACLE
-	case a.err != nil && !errors.Is(a.err, errHeld):
-		return pb.NodeOutcome_LATE, pb.NodeOutcome_TIMEOUT
-	case a.err != nil, slices.ContainsFunc(a.trees, func(t *pb.TreeState) bool { return heldBack(t, rev) != "" }):
-		state = pb.NodeOutcome_HELD
+// outcomeOf returns the standing of a member as it is sent.
+func (c *collection) outcomeOf(a *memberAnswer, o proof.Outcome) *pb.NodeOutcome {
+	n := &pb.NodeOutcome{Name: a.member.Name}
+	isExcused := func(t *pb.TreeState) bool { return slices.Contains(o.Excused, t.GetName()) }
+	if t, found := lists.Find(a.trees, func(t *pb.TreeState) bool { return isExcused(t) && serving.Of(t).IsOutOfService() }); found {
+		n.Condition = string(serving.Of(t))
 	}
-	switch {
-	case slices.ContainsFunc(a.trees, a.hookFailed), slices.ContainsFunc(a.artifacts, (*pb.NodeArtifact).GetFails):
-		return state, pb.NodeOutcome_HOOK_FAILED
-	case state == pb.NodeOutcome_HELD, a.tree == "" && slices.ContainsFunc(a.trees, holdsChanges):
-		return state, pb.NodeOutcome_GUARD
-	case a.passedOver != serving.Unknown:
-		return pb.NodeOutcome_OUT_OF_SERVICE, pb.NodeOutcome_NONE
+
+	applied := pb.NodeOutcome_APPLIED
+	holdsRevision := func(t *pb.TreeState) bool { return !isExcused(t) && heldBack(t, uint64(c.rev)) != "" }
+	if errors.Is(a.err, errHeld) || slices.ContainsFunc(a.trees, holdsRevision) {
+		applied = pb.NodeOutcome_HELD
 	}
-	return state, pb.NodeOutcome_NONE
+
+	switch o.Standing {
+	case proof.Runs:
+		n.State = pb.NodeOutcome_APPLIED
+	case proof.Excused:
+		n.State = pb.NodeOutcome_OUT_OF_SERVICE
+	case proof.Offline:
+		n.State = pb.NodeOutcome_OFFLINE
+	case proof.Holds:
+		n.State, n.Reason = applied, pb.NodeOutcome_GUARD
+	case proof.Fails:
+		n.State, n.Reason = applied, pb.NodeOutcome_HOOK_FAILED
+	case proof.Late, proof.Blocked, proof.Needed:
+		n.State, n.Reason = pb.NodeOutcome_LATE, pb.NodeOutcome_TIMEOUT
+		isUseless := o.Standing == proof.Needed && !c.req.GetAll() || o.Standing == proof.Blocked && a.isStuck
+		if isUseless || isObstacle(c.rollout) {
+			n.Reason = pb.NodeOutcome_OBSTACLE
+		}
+	}
+	return n
 }
 
-// hookFailed reports whether a tree matters for the wait, and its gateway fails or is stopped.
-func (a *memberAnswer) hookFailed(t *pb.TreeState) bool {
-	hasFailedRun := slices.ContainsFunc(t.GetHooks(), func(r *pb.HookRun) bool { return !r.GetOk() })
-	return a.concerns(t) && (t.GetFailed() != "" || hasFailedRun)
-}
-
-func (a *memberAnswer) addTo(res *pb.WaitResponse) {
-	name, rev := a.member.Name, res.GetRevision()
-	state, reason := a.outcome(rev)
-	res.Nodes = append(res.Nodes, &pb.NodeOutcome{Name: name, State: state, Reason: reason, Condition: string(a.passedOver)})
-	if state == pb.NodeOutcome_OFFLINE {
-		res.Dead = append(res.Dead, name)
-		return
-	}
+// addMember adds the outcome of a member, and what its trees say about it.
+func (c *collection) addMember(res *pb.WaitResponse, a *memberAnswer, outcome *pb.NodeOutcome) {
+	name := a.member.Name
+	res.Nodes = append(res.Nodes, outcome)
 	res.Artifacts = append(res.Artifacts, a.artifacts...)
-	late := state == pb.NodeOutcome_LATE
+	heard, _ := c.cfg.Peers.Last(a.member.ID)
+	isLate := outcome.GetState() == pb.NodeOutcome_LATE
 	for _, t := range a.trees {
-		add := func(to *[]string, text string) {
-			if text != "" {
-				*to = append(*to, fmt.Sprintf("%s: tree %s: %s", name, t.GetName(), text))
-			}
-		}
-		why := heldBack(t, rev)
-		add(&res.Held, why)
-		add(&res.Held, t.GetHeldWhat())
-		if f := t.GetGateway().GetFailure(); t.GetHeldUntried() > 0 && f != nil && !f.GetStopped() {
-			add(&res.Held, "if health is meant to fail, `gatesync approve` on that node sends the edits")
-		}
-		add(&res.Failed, t.GetFailed())
-		due := why == "" && a.hooksDue(t, rev)
-		if late {
-			add(&res.Why, whyLate(t, rev, due))
-		}
-		switch {
-		case a.err == nil && why == "" && len(t.GetHooks()) > 0:
-			res.Hooks = append(res.Hooks, &pb.NodeHooks{Node: name, Tree: t.GetName(), Runs: t.GetHooks()})
-		case late && due:
-			res.Hooks = append(res.Hooks, &pb.NodeHooks{Node: name, Tree: t.GetName(), Due: true})
-		}
+		a.addTree(res, t, isLate, hooksDue(t, heard.State.GetApplied(), res.GetRevision()))
 	}
-	switch {
-	case late:
-		res.Late, res.Early = append(res.Late, name), res.GetEarly() || isObstacle(a.err)
-		for _, what := range a.lacks {
+
+	switch outcome.GetState() {
+	case pb.NodeOutcome_APPLIED:
+		res.Applied = append(res.Applied, name)
+	case pb.NodeOutcome_OFFLINE:
+		res.Dead = append(res.Dead, name)
+	case pb.NodeOutcome_LATE:
+		res.Late = append(res.Late, name)
+		res.Early = res.GetEarly() || outcome.GetReason() == pb.NodeOutcome_OBSTACLE
+		lacks := heard.State.GetLacks()
+		if a.member.ID == c.cfg.Self {
+			lacks = c.cfg.Lacking()
+		}
+		for _, what := range lacks {
 			res.Why = append(res.Why, fmt.Sprintf("%s lacks %s, and no member that answers has it", name, what))
 		}
-	case state == pb.NodeOutcome_APPLIED:
-		res.Applied = append(res.Applied, name)
+	default:
+	}
+}
+
+func (a *memberAnswer) addTree(res *pb.WaitResponse, t *pb.TreeState, isLate, areHooksDue bool) {
+	add := func(to *[]string, text string) {
+		if text != "" {
+			*to = append(*to, fmt.Sprintf("%s: tree %s: %s", a.member.Name, t.GetName(), text))
+		}
+	}
+
+	why := heldBack(t, res.GetRevision())
+	add(&res.Held, why)
+	add(&res.Held, t.GetHeldWhat())
+	if f := t.GetGateway().GetFailure(); t.GetHeldUntried() > 0 && f != nil && !f.GetStopped() {
+		add(&res.Held, "if health is meant to fail, `gatesync approve` on that node sends the edits")
+	}
+	add(&res.Failed, t.GetFailed())
+
+	areHooksDue = areHooksDue && why == ""
+	if isLate {
+		add(&res.Why, whyLate(t, res.GetRevision(), areHooksDue))
+	}
+	switch {
+	case a.err == nil && why == "" && len(t.GetHooks()) > 0:
+		res.Hooks = append(res.Hooks, &pb.NodeHooks{Node: a.member.Name, Tree: t.GetName(), Runs: t.GetHooks()})
+	case isLate && areHooksDue:
+		res.Hooks = append(res.Hooks, &pb.NodeHooks{Node: a.member.Name, Tree: t.GetName(), Due: true})
 	}
 }
 
@@ -142,8 +192,8 @@ func heldBack(t *pb.TreeState, rev uint64) string {
 
 // hooksDue reports whether a tree has the files of a revision, and its hooks have no result for them
 // yet. What a member says about each tree is older than what it says about all.
-func (a *memberAnswer) hooksDue(t *pb.TreeState, rev uint64) bool {
-	return max(t.GetApplied(), a.applied) >= rev && t.GetHooksDue() > 0 && t.GetHooksDue() <= rev
+func hooksDue(t *pb.TreeState, appliedByAll, rev uint64) bool {
+	return max(t.GetApplied(), appliedByAll) >= rev && t.GetHooksDue() > 0 && t.GetHooksDue() <= rev
 }
 
 // whyLate says why a tree does not have a revision. It returns "" if no reason is known.

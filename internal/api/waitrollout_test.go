@@ -38,7 +38,7 @@ func (l steppingLog) View(string) (v manifest.View, ok bool) {
 func TestTheTimeoutOfARolloutCountsForEachStep(t *testing.T) {
 	for step, complete := range map[time.Duration]bool{69 * time.Second: true, 72 * time.Second: false} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &localService{cfg: LocalConfig{Self: "n-1", Peers: peersOf(), Log: steppingLog{begun: time.Now(), step: step}}}
+			s := &localService{cfg: LocalConfig{Self: "n-1", Peers: peersOf(t), Log: steppingLog{begun: time.Now(), step: step}}}
 			res, err := s.Wait(t.Context(), &pb.WaitRequest{Revision: 7, Tree: "server", TimeoutNs: int64(10 * time.Second), RolloutOnly: true})
 			if err != nil || res.GetRolloutOutcome().GetComplete() != complete || strings.Contains(res.GetRollout(), "stuck") == complete {
 				t.Errorf("steps of %s: %v, %v", step, res, err)

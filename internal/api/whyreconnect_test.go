@@ -33,7 +33,7 @@ func TestWhyWaitsForTheConnectionToALiveMember(t *testing.T) {
 		}
 		defer conn.Close()
 		m := cluster.Member{ID: "n-2", Name: "gw2"}
-		s := &localService{cfg: LocalConfig{Self: "n-1", Peers: peersOf(m), Dial: fixedDialer{conn}}}
+		s := &localService{cfg: LocalConfig{Self: "n-1", Peers: peersOf(t, m), Dial: fixedDialer{conn}}}
 		if err := s.cfg.Peers.Hear(m.ID, &pb.NodeState{Id: "n-2"}, nil); err != nil {
 			t.Fatal(err)
 		}

@@ -48,3 +48,6 @@ func GateObstacle(gate *release.Gate) *pb.Obstacle {
 func RootLost(t *pb.TreeState) bool {
 	return t.GetUnfit() && t.GetRootLost()
 }
+
+// IsOpening reports whether a state stands for a tree that its node has yet to open. Set.States gives each open tree its rules.
+func IsOpening(t *pb.TreeState) bool { return t.GetUnfit() && t.GetRules() == nil }

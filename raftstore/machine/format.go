@@ -49,6 +49,9 @@ const HandoverFormat = 9
 // MemberKeysFormat is the format from which the log has the key of each member, and of the latest forgotten ones.
 const MemberKeysFormat = 10
 
+// GatewayTreesFormat is the format from which a member says for which trees it has a gateway.
+const GatewayTreesFormat = 10
+
 // feature is a change of the machine's behaviour. Its value is the number of the
 // format that introduces it.
 type feature uint32

@@ -36,6 +36,9 @@ func (s *state) putMemberTrees(p *pb.MemberTrees, now int64) *pb.Outcome {
 	}
 	changed := proto.CloneOf(old) // a frozen snapshot may hold the old one
 	changed.Trees = &pb.MemberTrees{Names: lists.Filter(p.GetNames(), validName)}
+	if s.has(GatewayTreesFormat) && p.GetGateways() != nil {
+		changed.Trees.Gateways = &pb.TreeNames{Names: lists.Filter(p.GetGateways().GetNames(), validName)}
+	}
 	s.members[p.GetNode()] = changed
 	for _, name := range old.GetTrees().GetNames() {
 		if t := s.trees[name]; t != nil && !t.ended && !s.inUse(name) {

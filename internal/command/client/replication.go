@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/report/why"
@@ -49,27 +48,22 @@ func (c Client) AwaitNodes(ctx context.Context, tree string, rev manifest.Revisi
 	if o.Wait == "none" {
 		return Replication{}, nil
 	}
-	for end := time.Now().Add(o.Timeout); ; {
-		req := &pb.WaitRequest{Revision: uint64(rev), Tree: tree, TimeoutNs: int64(max(time.Until(end), time.Millisecond))}
-		req.OnlyChanged = o.OnlyChanged
-		req.Unchanged = lists.Map(o.Unchanged, func(p manifest.Path) []byte { return []byte(p) })
-		req.All = o.Wait == "all"
-		req.BegunNs = time.Now().UnixNano()
-		res, err := c.Await(ctx, req)
-		if err != nil {
-			return Replication{}, fmt.Errorf("revision %d is committed, but it is unknown which nodes have it: %w", rev, err)
-		}
-		if o.Wait != "all" || len(res.GetDead()) == 0 || res.GetEarly() || time.Until(end) < time.Second {
-			states, resyncOnly := nodeStates(res, tree), c.ResyncOnly(ctx, res.GetDead())
-			for i, n := range states {
-				states[i].ResyncOnly = slices.Contains(resyncOnly, n.Name)
-			}
-			return Replication{Nodes: states, Why: res.GetWhy(), Held: res.GetHeld(), answer: res}, nil
-		}
-		if err := await.For(ctx, time.Second); err != nil { // they may return
-			return Replication{}, err
-		}
+
+	req := &pb.WaitRequest{
+		Revision: uint64(rev), Tree: tree, TimeoutNs: int64(max(o.Timeout, time.Millisecond)), BegunNs: time.Now().UnixNano(),
+		OnlyChanged: o.OnlyChanged, Unchanged: lists.Bytes(o.Unchanged), All: o.Wait == "all",
 	}
+	res, err := c.Await(ctx, req)
+	if err != nil {
+		return Replication{}, fmt.Errorf("revision %d is committed, but it is unknown which nodes have it: %w", rev, err)
+	}
+
+	states := nodeStates(res, tree)
+	resyncOnly := c.ResyncOnly(ctx, res.GetDead())
+	for i, n := range states {
+		states[i].ResyncOnly = slices.Contains(resyncOnly, n.Name)
+	}
+	return Replication{Nodes: states, Why: res.GetWhy(), Held: res.GetHeld(), answer: res}, nil
 }
 
 // ResyncOnly returns those of some silent nodes that have no daemon. It ignores errors, because that only changes a text.

@@ -131,3 +131,16 @@ func DespiteDrain(t *pb.TreeState) Condition {
 
 // CanStandIn reports whether the gateway of a tree serves, and has passed its last health check.
 func CanStandIn(t *pb.TreeState) bool { return Of(t) == Serves && t.GetGateway().GetFailure() == nil }
+
+// HasChangedService reports whether a gateway has been stopped, started or put back into service between two reports.
+func HasChangedService(was, now *pb.TreeState) bool {
+	before, after := DespiteDrain(was), DespiteDrain(now)
+	if before == Unknown || after == Unknown {
+		return false
+	}
+
+	isStarted := before == Stopped && after != Stopped
+	isStopped := before == Serves && (after == Stopped || after.IsOnItsWay())
+	isUndrained := Of(was) == Drained && Of(now) != Drained
+	return isStarted || isStopped || isUndrained
+}

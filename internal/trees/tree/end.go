@@ -7,7 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	gproto "google.golang.org/protobuf/proto"
+
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/rollout/serving"
+	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/internal/trees/treestate"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -34,8 +38,10 @@ func (g *Group) Announce(ctx context.Context) {
 			names = append(names, p.name)
 		}
 	}
-	if said == nil || !slices.Equal(names, said.GetNames()) {
-		put := &pb.Command_PutMemberTrees{PutMemberTrees: &pb.MemberTrees{Node: self, Names: names}}
+
+	gateways := g.gatewaysAmong(names, said.GetGateways())
+	if said == nil || !slices.Equal(names, said.GetNames()) || !gproto.Equal(gateways, said.GetGateways()) {
+		put := &pb.Command_PutMemberTrees{PutMemberTrees: &pb.MemberTrees{Node: self, Names: names, Gateways: gateways}}
 		const timeout = 5 * time.Second
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
@@ -45,6 +51,21 @@ func (g *Group) Announce(ctx context.Context) {
 		}
 		n.Logger.Debug("announced the trees of this node", "trees", names, "err", err)
 	}
+}
+
+// gatewaysAmong returns the trees for which this node has a gateway, so that a wait knows of it while this machine is off.
+// A tree counts from the first result of its hooks, and until it has none. The result is nil if the log cannot record it.
+func (g *Group) gatewaysAmong(names []string, said *pb.TreeNames) *pb.TreeNames {
+	if g.node.Log.Format() < machine.GatewayTreesFormat {
+		return nil
+	}
+
+	states := g.node.Trees.States()
+	return &pb.TreeNames{Names: lists.Filter(names, func(name string) bool {
+		open, isOpen := trees.Find(g.node.Trees.All(), name)
+		mayHaveHooks := !isOpen || open.Release.HasHooks()
+		return serving.Of(lists.Named(states, name)) != serving.Unknown || mayHaveHooks && slices.Contains(said.GetNames(), name)
+	})}
 }
 
 // ended reports whether this node's records are those of a tree that has ended.

@@ -1300,6 +1300,7 @@ type MemberTrees struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
+	Gateways      *TreeNames             `protobuf:"bytes,3,opt,name=gateways,proto3" json:"gateways,omitempty"` // those about which it asks a gateway; absent until it has said so (since format 10)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1342,6 +1343,57 @@ func (x *MemberTrees) GetNode() string {
 }
 
 func (x *MemberTrees) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *MemberTrees) GetGateways() *TreeNames {
+	if x != nil {
+		return x.Gateways
+	}
+	return nil
+}
+
+type TreeNames struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         []string               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TreeNames) Reset() {
+	*x = TreeNames{}
+	mi := &file_gatesync_v1_value_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TreeNames) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TreeNames) ProtoMessage() {}
+
+func (x *TreeNames) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_value_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TreeNames.ProtoReflect.Descriptor instead.
+func (*TreeNames) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *TreeNames) GetNames() []string {
 	if x != nil {
 		return x.Names
 	}
@@ -1466,10 +1518,13 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\astandby\x18\xc8\x01 \x01(\bR\astandby\x12&\n" +
 	"\x0esucceeds_voter\x18\xdc\x01 \x01(\bR\rsucceedsVoter\x12/\n" +
 	"\x05trees\x18\xb0\t \x01(\v2\x18.gatesync.v1.MemberTreesR\x05trees\x12\x11\n" +
-	"\x03key\x18\xdc\v \x01(\tR\x03key\"7\n" +
+	"\x03key\x18\xdc\v \x01(\tR\x03key\"k\n" +
 	"\vMemberTrees\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05names\x18\x02 \x03(\tR\x05namesB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
+	"\x05names\x18\x02 \x03(\tR\x05names\x122\n" +
+	"\bgateways\x18\x03 \x01(\v2\x16.gatesync.v1.TreeNamesR\bgateways\"!\n" +
+	"\tTreeNames\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05namesB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
 
 var (
 	file_gatesync_v1_value_proto_rawDescOnce sync.Once
@@ -1483,7 +1538,7 @@ func file_gatesync_v1_value_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_value_proto_rawDescData
 }
 
-var file_gatesync_v1_value_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_gatesync_v1_value_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_gatesync_v1_value_proto_goTypes = []any{
 	(*Entry)(nil),        // 0: gatesync.v1.Entry
 	(*Node)(nil),         // 1: gatesync.v1.Node
@@ -1501,6 +1556,7 @@ var file_gatesync_v1_value_proto_goTypes = []any{
 	(*CommitLock)(nil),   // 13: gatesync.v1.CommitLock
 	(*Member)(nil),       // 14: gatesync.v1.Member
 	(*MemberTrees)(nil),  // 15: gatesync.v1.MemberTrees
+	(*TreeNames)(nil),    // 16: gatesync.v1.TreeNames
 }
 var file_gatesync_v1_value_proto_depIdxs = []int32{
 	0,  // 0: gatesync.v1.Node.entry:type_name -> gatesync.v1.Entry
@@ -1519,11 +1575,12 @@ var file_gatesync_v1_value_proto_depIdxs = []int32{
 	13, // 13: gatesync.v1.Commit.locks:type_name -> gatesync.v1.CommitLock
 	12, // 14: gatesync.v1.Commit.retry:type_name -> gatesync.v1.CommitRetry
 	15, // 15: gatesync.v1.Member.trees:type_name -> gatesync.v1.MemberTrees
-	16, // [16:16] is the sub-list for method output_type
-	16, // [16:16] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	16, // 16: gatesync.v1.MemberTrees.gateways:type_name -> gatesync.v1.TreeNames
+	17, // [17:17] is the sub-list for method output_type
+	17, // [17:17] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_value_proto_init() }
@@ -1537,7 +1594,7 @@ func file_gatesync_v1_value_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_value_proto_rawDesc), len(file_gatesync_v1_value_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
