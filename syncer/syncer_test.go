@@ -44,6 +44,16 @@ func TestTwoNodesConverge(t *testing.T) {
 	}
 }
 
+// A program of another module cannot open a root itself.
+func TestADirectoryNeedsOnlyItsPath(t *testing.T) {
+	t.Parallel()
+	h := newHub()
+	a := newBox(t, h, "a")
+	a.change = func(c *Config) { c.OpenRoot, c.Dir = nil, a.root }
+	a.start().write("x.xml", "one")
+	h.committed(t, "x.xml", "one")
+}
+
 func TestRestartFindsEditsMadeMeanwhile(t *testing.T) {
 	t.Parallel()
 	h := newHub()

@@ -65,6 +65,8 @@ type Config struct {
 	KeepMarker bool
 	Reinstalls Reinstalls
 
+	// Dir is the directory of the root. It is used only if OpenRoot is nil.
+	Dir string
 	// OpenRoot opens the root. The Tree calls it again when another directory has
 	// replaced the root (a remount), and closes what it has opened.
 	OpenRoot func() (vfs.FS, error)
@@ -120,6 +122,9 @@ func (c *Config) SetDefaults() {
 	}
 	if c.Connected == nil {
 		c.Connected = func() treelink.Dirs { return nil }
+	}
+	if dir := c.Dir; c.OpenRoot == nil && dir != "" {
+		c.OpenRoot = func() (vfs.FS, error) { return vfs.NewGate(dir).OpenRoot(vfs.Options{}) }
 	}
 	c.ModeMask = cmp.Or(c.ModeMask, DefaultModeMask)
 	if c.Since == 0 || c.Since > c.Generation {
