@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/node/status"
@@ -31,8 +32,7 @@ func (n *storage) gatewayRecorded(tree string) bool {
 	})
 }
 
-// recordGateways records the kinds of this node's gateways until ctx ends. It leaves out trees without
-// the settings of a new set-up, so that an upgrade changes no rule.
+// recordGateways keeps the kinds of this node's gateways, and their safeguards, in the cluster's rules until ctx ends.
 func (n *replication) recordGateways(ctx context.Context) error {
 	changed := await.NewSignal()
 	n.settings.follow(func(config.Config) { changed.Send() })
@@ -40,13 +40,10 @@ func (n *replication) recordGateways(ctx context.Context) error {
 		pulse.Idle(ctx)
 		var retry <-chan time.Time
 		opened := n.trees.Changed()
-		for _, t := range n.settings.now.Load().effective.Trees {
-			kind := kinds.Of(t)
-			if n.opts.Visit || kind == "" || t.Hooks.HealthEvery == 0 && !t.Rollout.AuthorFirst || n.gatewayRecorded(t.Name) {
-				continue
-			}
-			if err := n.recordGateway(ctx, t.Name, kind); err != nil {
-				n.logger.Debug("cannot record the kind of gateway yet", "tree", t.Name, "err", err)
+		all := n.settings.now.Load().effective.Trees
+		for _, t := range all {
+			if err := n.recordGateway(ctx, t, all); err != nil {
+				n.logger.Debug("cannot record the kind of gateway and its safeguards yet", "tree", t.Name, "err", err)
 				retry = time.After(rulesRetryInterval)
 			}
 		}
@@ -60,17 +57,34 @@ func (n *replication) recordGateways(ctx context.Context) error {
 	}
 }
 
-func (n *replication) recordGateway(ctx context.Context, tree, kind string) error {
-	if _, open := trees.Find(n.trees.All(), tree); !open || !n.members.LogRead() {
+func (n *replication) recordGateway(ctx context.Context, t config.Tree, all []config.Tree) error {
+	open, isOpen := trees.Find(n.trees.All(), t.Name)
+	if !isOpen || !n.members.LogRead() {
 		return errors.New("the tree cannot have rules yet")
 	}
-	present := rules.Find(n.log.Rules().GetTrees(), tree)
-	set := rules.FromProto(present.GetRules())
-	if set[rules.Gateway] != nil {
+	if n.opts.DryRun {
 		return nil
 	}
-	set[rules.Gateway] = []string{kind}
-	return n.supervisors.PutRules(ctx, tree, set, present)
+
+	safeguards, err := vfs.Pass(open.Gate, "read", func() (rules.Set, error) { return rules.Safeguards(t, all), nil }, nil)
+	if err != nil {
+		return err
+	}
+	present := rules.Find(n.log.Rules().GetTrees(), t.Name)
+	history := n.log.RuleChanges()
+	before := rules.FromProto(present.GetRules())
+	after := before.WithSafeguards(safeguards, func(key string) bool { return rules.Chosen(history, t.Name, key) })
+
+	isSetUpAsGateway := t.Hooks.HealthEvery != 0 || t.Rollout.AuthorFirst
+	isNew := before[rules.Gateway] == nil && !n.gatewayRecorded(t.Name)
+	if kind := kinds.Of(t); kind != "" && isSetUpAsGateway && isNew && !n.opts.Visit {
+		after[rules.Gateway] = []string{kind}
+	}
+
+	if len(rules.Diff(before, after)) == 0 {
+		return nil
+	}
+	return n.supervisors.PutRules(ctx, t.Name, after, present)
 }
 
 // addSetupStatus adds to a status what the settings lack, and why the last reload was refused.

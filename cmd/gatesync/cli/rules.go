@@ -28,7 +28,7 @@ of some nodes. A node's own settings win over the cluster's rules.`,
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")
 	cmd.RunE = runOn(a.readCurrentNode, func(ctx context.Context, c pb.LocalClient, _ []string) error {
-		res, err := readRules(ctx, c, tree, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{}})
+		res, err := readRules(ctx, c, tree, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{}, History: true})
 		if err != nil {
 			return err
 		}
@@ -87,6 +87,9 @@ func treeRuleRows(res *pb.RulesResponse, tree string) (rows []jsonRule) {
 	nodes := lists.Count(res.GetReports(), func(r *pb.RulesReport) bool { return rules.Find(r.GetOwn(), tree) != nil })
 	for _, key := range keys {
 		values, from := cluster[key], "cluster"
+		if rules.IsSafeguard(key) && !rules.Chosen(res.GetHistory(), tree, key) {
+			from = "default"
+		}
 		own := ownRules(res.GetReports(), tree, key)
 		if values == nil && lists.Sum(own, func(r jsonRule) int { return len(r.Nodes) }) < max(1, nodes) { // the default counts somewhere
 			values, from = rules.Defaults()[key], "default"

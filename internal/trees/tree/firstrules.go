@@ -11,8 +11,6 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/datadir"
-	"github.com/gatesync/gatesync/internal/kinds"
-	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -23,19 +21,10 @@ import (
 // have them. A rule that an operator has set meanwhile stays, except for root_access under the name of an ended tree.
 func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, path string) error {
 	root := checkout.RootAccess(path)
-	traits := kinds.TraitsOf(preset)
-	short := kinds.ShortRollout(config.Tree{Name: f.Name, Preset: preset, Path: path}, n.Trees.Wanted())
+	tree := config.Tree{Name: f.Name, Preset: preset, Path: path}
 	for {
-		first, present := rules.First(traits.Archives, traits.DeleteCount), rules.Find(n.Log.Rules().GetTrees(), f.Name)
-		if _, refers := kinds.Named(preset).(kind.Referring); refers {
-			first[rules.References] = []string{rules.ReferencesHold}
-		}
-		if short != "" {
-			first[rules.Short] = []string{short}
-		}
-		if len(traits.Interrupted) > 0 {
-			first[rules.Handover] = []string{rules.HandoverOn}
-		}
+		present := rules.Find(n.Log.Rules().GetTrees(), f.Name)
+		first := rules.Safeguards(tree, n.Trees.Wanted())
 		maps.Copy(first, rules.FromProto(present.GetRules()))
 		if f.ID != manifest.FirstTreeID(f.ID) { // an ended tree had its own directory
 			delete(first, rules.RootAccess)
@@ -59,7 +48,7 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, pa
 }
 
 func (n *Node) putRules(ctx context.Context, tree string, set rules.Set, replaced *pb.RuleSet, id string) error {
-	put := &pb.PutRules{Tree: tree, Rules: set.Proto(), Expected: replaced.GetVersion(), Author: "gatesync", Node: n.File.Name, Id: id}
+	put := &pb.PutRules{Tree: tree, Rules: set.Proto(), Expected: replaced.GetVersion(), Author: rules.Daemon, Node: n.File.Name, Id: id}
 	return machine.Commit(ctx, n.Log, 5*time.Second, &pb.Command{Do: &pb.Command_PutRules{PutRules: put}})
 }
 
