@@ -108,7 +108,7 @@ func (o operator) gateRestart() {
 func (o operator) setDrained(isDrained bool) {
 	o.ledger.noteDrain(o.node.Name, isDrained)
 	if o.synced && isDrained {
-		o.node.Run("drain", "--stay")
+		o.node.Run("drain", "--stay", "--force")
 	} else if o.synced {
 		o.node.Run("drain", "--undo")
 	}

@@ -4,10 +4,14 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/report/diagnosis"
+	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -45,6 +49,12 @@ func (s *localService) Drain(ctx context.Context, req *pb.DrainRequest) (*pb.Dra
 		}
 	}
 
+	if !req.GetUndo() && !req.GetForce() {
+		if err := s.refuseLastGateway(ctx); err != nil {
+			return nil, err
+		}
+	}
+
 	d.drained.Store(!req.GetUndo())
 	if req.GetUndo() || req.GetStay() {
 		return &pb.DrainResponse{}, nil
@@ -55,4 +65,19 @@ func (s *localService) Drain(ctx context.Context, req *pb.DrainRequest) (*pb.Dra
 	}
 	context.AfterFunc(ctx, d.stop.Send) // when the answer is on its way
 	return &pb.DrainResponse{}, nil
+}
+
+// refuseLastGateway fails if the cluster has several gateways, and only that of this node has traffic.
+func (s *localService) refuseLastGateway(ctx context.Context) error {
+	now, err := s.cfg.Status(ctx)
+	if err != nil {
+		return fmt.Errorf("it is unknown whether another gateway has traffic; add --force to drain this one anyway: %w", err)
+	}
+
+	others := lists.Map(diagnosis.OtherGateways(now), func(m status.MemberStatus) string { return m.Name })
+	if len(others) == 0 || !diagnosis.LastReadyGateway(now) {
+		return nil
+	}
+	return fmt.Errorf("%s was not drained, because it is the last gateway that has traffic: bring %s back first, or add --force",
+		now.Node.Name, strings.Join(others, " or "))
 }

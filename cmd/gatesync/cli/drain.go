@@ -19,7 +19,7 @@ import (
 )
 
 func (a *app) drainCmd() *cobra.Command {
-	var stay, undo bool
+	var stay, undo, force bool
 	var on nodeChoice
 	delay := 10 * time.Second
 	cmd := &cobra.Command{
@@ -27,14 +27,16 @@ func (a *app) drainCmd() *cobra.Command {
 		Short: "Take a gateway out of the load balancer, then stop the daemon",
 		Long: `Make /serving and /readyz return 503, so that load balancers send no new requests to
 this gateway. After the time given by --for, the daemon stops as on SIGTERM. The command
-returns when the daemon has stopped. It warns first if no other gateway is ready.
+returns when the daemon has stopped. Of several gateways, it refuses the last one that
+has traffic, unless you add --force.
 
 With --stay the daemon keeps running and replicating, for example while you replace
 the gateway. Use --undo or restart the daemon to end the drain. Interrupting the
 command also ends it.
 
 A daemon that has stopped can only be started on its own machine. --all therefore
-needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
+needs --stay or --undo. --all --stay needs --force too, because no gateway then
+gets traffic.`,
 		Example: `  gatesync drain --for 30s
   gatesync drain --stay
   gatesync drain --undo
@@ -43,6 +45,7 @@ needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
 	boundedVar(cmd.Flags(), &delay, 0, "for", "time for load balancers to react before the daemon stops")
 	cmd.Flags().BoolVar(&stay, "stay", false, "do not stop the daemon")
 	cmd.Flags().BoolVar(&undo, "undo", false, "end the drain")
+	cmd.Flags().BoolVar(&force, "force", false, "also drain the last gateway that has traffic")
 	on.flags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("stay", "undo")
 	cmd.MarkFlagsMutuallyExclusive("for", "stay")
@@ -51,13 +54,17 @@ needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
 		if on.all && !stay && !undo {
 			return usage(cmd, errors.New("--all needs --stay or --undo, because it would stop every daemon; stop one at a time with --node"))
 		}
-		req := &pb.DrainRequest{ForNs: int64(delay), Stay: stay, Undo: undo}
+		if on.all && stay && !force {
+			return errors.New("nothing was drained, because no gateway would have traffic: name one with --node, or add --force")
+		}
+
+		req := &pb.DrainRequest{ForNs: int64(delay), Stay: stay, Undo: undo, Force: force}
 		if on.all && stay {
 			fmt.Fprintln(a.Stderr, "warning: this drains the last ready gateway, too. "+noneReady)
 		}
 		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
 			if !undo {
-				a.warnBeforeDrain(ctx, c, on.all)
+				a.warnBeforeDrain(ctx, c, on.all, force)
 			}
 			return a.drain(ctx, c, req)
 		})
@@ -71,7 +78,7 @@ const noneReady = "A load balancer without a fallback then has no gateway."
 const drainStatusTimeout = 5 * time.Second
 
 // warnBeforeDrain warns if no gateway is ready after the drain of this one, and if no balancer will notice the drain.
-func (a *app) warnBeforeDrain(ctx context.Context, c pb.LocalClient, drainsAll bool) {
+func (a *app) warnBeforeDrain(ctx context.Context, c pb.LocalClient, drainsAll, isForced bool) {
 	ctx, cancel := context.WithTimeout(ctx, drainStatusTimeout)
 	defer cancel()
 	s, err := client.Status(ctx, c)
@@ -79,7 +86,8 @@ func (a *app) warnBeforeDrain(ctx context.Context, c pb.LocalClient, drainsAll b
 		return
 	}
 
-	if !drainsAll && diagnosis.LastReadyGateway(s) {
+	goesOn := isForced || len(diagnosis.OtherGateways(s)) == 0
+	if !drainsAll && goesOn && diagnosis.LastReadyGateway(s) {
 		fmt.Fprintf(a.Stderr, "warning: %s is the last ready gateway. %s\n", s.Node.Name, noneReady)
 	}
 	if len(s.Trees) > 0 && len(s.Balancers) == 0 {

@@ -35,7 +35,7 @@ For machines that never return, the setting "leave_on_stop" does the same on SIG
 		if err != nil {
 			return err
 		}
-		_, _ = a.ask().Drain(cmd.Context(), &pb.DrainRequest{}) // otherwise the daemon stops by itself a moment later
+		_, _ = a.ask().Drain(cmd.Context(), &pb.DrainRequest{Force: true}) // otherwise the daemon stops by itself a moment later
 		if n := res.GetConflicts(); n > 0 {
 			fmt.Fprintf(a.Stderr, "only this node has %s: keep its data directory if you need them\n", text.SavedCopies(int(n)))
 		}

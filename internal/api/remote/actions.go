@@ -37,7 +37,8 @@ func actionWords(method string, req any) []string {
 	case *pb.DrainRequest:
 		stops := !r.GetStay() && !r.GetUndo()
 		return []string{
-			"drain", when(r.GetStay(), "--stay"), when(r.GetUndo(), "--undo"), when(stops, "--for "+time.Duration(r.GetForNs()).String()),
+			"drain", when(r.GetStay(), "--stay"), when(r.GetUndo(), "--undo"), when(r.GetForce(), "--force"),
+			when(stops, "--for "+time.Duration(r.GetForNs()).String()),
 		}
 	case *pb.MoveTreeRequest:
 		if !r.GetDryRun() {

@@ -5635,6 +5635,7 @@ type DrainRequest struct {
 	ForNs         int64                  `protobuf:"varint,1,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"` // the time between the first 503 and the end of the daemon
 	Stay          bool                   `protobuf:"varint,2,opt,name=stay,proto3" json:"stay,omitempty"`                // do not stop the daemon
 	Undo          bool                   `protobuf:"varint,3,opt,name=undo,proto3" json:"undo,omitempty"`                // answer /readyz as usual again
+	Force         bool                   `protobuf:"varint,4,opt,name=force,proto3" json:"force,omitempty"`              // also if no other gateway has traffic
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5686,6 +5687,13 @@ func (x *DrainRequest) GetStay() bool {
 func (x *DrainRequest) GetUndo() bool {
 	if x != nil {
 		return x.Undo
+	}
+	return false
+}
+
+func (x *DrainRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
 	}
 	return false
 }
@@ -6380,11 +6388,12 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x03why\x18\x03 \x01(\tR\x03why\"H\n" +
 	"\x17AbortDeploymentResponse\x12\x19\n" +
 	"\bput_back\x18\x01 \x01(\x04R\aputBack\x12\x12\n" +
-	"\x04none\x18\x02 \x01(\tR\x04none\"M\n" +
+	"\x04none\x18\x02 \x01(\tR\x04none\"c\n" +
 	"\fDrainRequest\x12\x15\n" +
 	"\x06for_ns\x18\x01 \x01(\x03R\x05forNs\x12\x12\n" +
 	"\x04stay\x18\x02 \x01(\bR\x04stay\x12\x12\n" +
-	"\x04undo\x18\x03 \x01(\bR\x04undo\"\x0f\n" +
+	"\x04undo\x18\x03 \x01(\bR\x04undo\x12\x14\n" +
+	"\x05force\x18\x04 \x01(\bR\x05force\"\x0f\n" +
 	"\rDrainResponse\"C\n" +
 	"\fLeaveRequest\x12\x14\n" +
 	"\x05force\x18\x01 \x01(\bR\x05force\x12\x1d\n" +
