@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -30,13 +32,35 @@ With --keep the daemons run until you press Ctrl-C, so that you can experiment.`
 	cmd.Flags().IntVar(&configs, "files", configs, fmt.Sprintf("approximate number of files in the tree; it has at least %d", demo.MinFiles))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		// A closed pipe or terminal interrupts the demo too, so that it removes its files.
-		closed := []os.Signal{syscall.SIGPIPE}
+		ctx, interrupt := context.WithCancel(cmd.Context())
+		defer interrupt()
 		if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
-			closed = append(closed, syscall.SIGHUP)
+			var stop context.CancelFunc
+			ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+			defer stop()
 		}
-		ctx, stop := signal.NotifyContext(cmd.Context(), closed...)
-		defer stop()
-		return demo.Run(ctx, demo.Options{Executable: a.Executable, Environ: a.Environ, Out: a.Stdout, Files: configs, Keep: keep})
+
+		// A socket raises SIGPIPE as well, so only the failed write tells that the reader has gone.
+		survived := make(chan os.Signal, 1)
+		signal.Notify(survived, syscall.SIGPIPE)
+		defer signal.Stop(survived)
+		out := watchedWriter{Writer: a.Stdout, failed: interrupt}
+
+		return demo.Run(ctx, demo.Options{Executable: a.Executable, Environ: a.Environ, Out: out, Files: configs, Keep: keep})
 	}
 	return cmd
+}
+
+// watchedWriter calls a function when a write fails.
+type watchedWriter struct {
+	io.Writer
+	failed func()
+}
+
+func (w watchedWriter) Write(p []byte) (int, error) {
+	n, err := w.Writer.Write(p)
+	if err != nil {
+		w.failed()
+	}
+	return n, err
 }
