@@ -130,7 +130,7 @@ func (w *waiter) prove(asked, ctx context.Context) (*pb.WaitResponse, error) {
 			return res, nil
 		}
 		earlier = res
-		named = c.nextRevision()
+		named = c.nextRevision(verdict)
 		w.req.Recheck = false
 	}
 }

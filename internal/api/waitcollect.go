@@ -44,7 +44,8 @@ type collection struct {
 	rev     manifest.Revision
 	want    *pb.AppliedRequest
 	answers []*memberAnswer
-	rollout error // why the rollouts have not ended well
+	rollout error             // why the rollouts have not ended well
+	movedTo manifest.Revision // has the command's changes, as of the last outlook
 
 	asking  context.Context
 	stop    context.CancelFunc
@@ -258,7 +259,9 @@ func (c *collection) watchObstacles() {
 		case a.obstacle.IsZero():
 			a.obstacle = time.Now()
 		default:
-			a.isStuck = time.Since(a.obstacle) >= time.Duration(obstacle.GetPatienceNs())
+			heard, _ := c.cfg.Peers.Last(a.member.ID)
+			isRepeated := a.member.ID == c.cfg.Self || heard.At.After(a.obstacle) // otherwise the member may have stopped
+			a.isStuck = isRepeated && time.Since(a.obstacle) >= time.Duration(obstacle.GetPatienceNs())
 		}
 	}
 }

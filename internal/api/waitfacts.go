@@ -144,6 +144,7 @@ func (c *collection) outlook(ctx context.Context, v proof.Verdict) *proof.Outloo
 	o.IsSuspected = worst == takeback.Suspected
 	o.IsGivenUp = worst == takeback.TakenBack || len(changes) == 0 && isLastTakeBack
 	o.HasMoved = retry > c.rev || takenBackBy != 0 && (!isNamed || !isLastTakeBack)
+	c.movedTo = max(c.rev, retry, takenBackBy)
 
 	if !isNamed { // a named revision does not depend on what the guards decide
 		c.addGuards(ctx, o, answers)
@@ -151,17 +152,16 @@ func (c *collection) outlook(ctx context.Context, v proof.Verdict) *proof.Outloo
 	return o
 }
 
-// nextRevision returns the revision that the next questions name, or 0 for the newest.
-func (c *collection) nextRevision() manifest.Revision {
-	if c.req.GetRevision() == 0 {
+// nextRevision returns the revision that the next questions name, or 0 for the newest. Only the verdict moves a wait on.
+// A second look at the log might find a take-back that has become final since, and the wait would then prove that one.
+func (c *collection) nextRevision(v proof.Verdict) manifest.Revision {
+	switch {
+	case c.req.GetRevision() == 0:
 		return 0
+	case v.Next == proof.Follow:
+		return c.movedTo
 	}
-
-	worst, retry := lostedit.Worst(c.awaited())
-	if worst == takeback.Suspected { // the answer must still name the take-back
-		return c.rev
-	}
-	return max(retry, c.rev, manifest.Revision(rolloutOutcome(c.rollout).GetTakenBackBy()))
+	return c.rev
 }
 
 // launchTimeOf returns Outlook.LaunchTime. A gateway that is stopped may have just been told to start.
