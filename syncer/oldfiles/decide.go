@@ -143,12 +143,19 @@ func Conclude(f Facts) Provenance {
 
 	e := collect(f)
 	switch {
-	case e.older == 0:
-		return Edited
+	case e.older == 0 && !e.isRefilled(f.Untouched):
+		return provenance // a part that follows later may still show a restore
 	case e.keptTimes >= manyFiles && e.backdated.paths > 0 && e.unknown == 0:
 		return e.heldAs()
 	}
 	return Doubtful // `cp -p` of an earlier version leaves the same
+}
+
+// isRefilled reports whether a directory was emptied, and has got an earlier state with the old times of its files.
+// Its own time is new then, so nothing else shows that a missing file has gone back in time.
+func (e evidence) isRefilled(untouched int) bool {
+	keptTimes := e.keptTimes >= manyFiles || e.keptTimes > 0 && untouched == 0
+	return keptTimes && e.undone.paths > 0 && e.unknown == 0
 }
 
 // continuesUnpack reports whether the findings in a new installation are the rest of its archive.

@@ -130,9 +130,13 @@ func TestConclude(t *testing.T) {
 		{"the same in a product", Facts{HasStockFiles: true}, "a=a2", "a=forgotten~", Doubtful},
 		{"it has no file yet", Facts{Emptied: true}, "a= b= c= d=", "e=~", Doubtful},
 		{"tar has written all files", Facts{}, "a=a2", "a=a1~ b=b1~ c=c1~ d=d1~", Restored},
+		{"rm and cp -a leave a new time on the directory", Facts{Untouched: 9}, "n=n1", "n= a=a1~ b=b1~ c=c1~", Doubtful},
+		{"the same with one other file", Facts{}, "b= c= d= e=, n=n1", "n= a=a1~", Doubtful},
 
-		{"rm", Facts{}, "n=n1", "n=", Edited},
-		{"git checkout of an earlier commit", Facts{}, "a=a2 n=n1", "a=a1 n=", Edited},
+		{"rm", Facts{}, "n=n1", "n=", PerhapsRestoring},
+		{"git checkout of an earlier commit", Facts{}, "a=a2 n=n1", "a=a1 n=", PerhapsRestoring},
+		{"rm and cp -a of a release", Facts{}, "n=n1", "n= m=m1 a=a1~ b=b1~ c=c1~", PerhapsRestoring},
+		{"rm and cp -a retire an old file", Facts{}, "n=n1", "d= n=n1~ a=a1~ b=b1~ c=c1~", Edited},
 		{"a new file that was built earlier", Facts{}, "a=a2", "n=n1~", Edited},
 		{"the same files with old times", Facts{}, "a=a2", "a=a2~ b=b1~ c=c1~", Edited},
 		{"the rest of an archive", Facts{InstalledAt: int64(time.Minute)}, "", "a=stock~", Installed},
@@ -149,7 +153,7 @@ func TestAnEditRightAfterAPlacementIsNoRestore(t *testing.T) {
 		modified, changed int64
 		want              Provenance
 	}{
-		"an editor":            {placed, placed, Edited},
+		"an editor":            {placed, placed, PerhapsRestoring},
 		"rsync -a":             {1, placed, Doubtful},
 		"a volume's old state": {1, 1, Doubtful},
 	} {
