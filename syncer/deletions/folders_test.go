@@ -25,6 +25,11 @@ func TestEmptiedDeploymentFolderIsHeld(t *testing.T) {
 		"WARs beside ROOT":     {gone: wars, kept: files(1, "ROOT/WEB-INF/web%d.xml", "%d", old), hold: true},
 		"unpacked webapps":     {gone: files(3, "webapps/app%d/WEB-INF/web.xml", "%d", old), hold: true},
 		"sites":                {gone: files(3, "sites-enabled/site%d", "%d", old), hold: true},
+		"HAProxy's parts":      {gone: files(3, "conf.d/part%d.cfg", "%d", old), hold: true},
+		"Siddhi files":         {gone: files(3, "siddhi-files/app%d.siddhi", "%d", old), hold: true},
+		"execution plans":      {gone: files(3, "executionplans/plan%d.siddhiql", "%d", old), hold: true},
+		"event publishers":     {gone: files(3, "eventpublishers/p%d.xml", "%d", old), hold: true},
+		"scheduled tasks":      {gone: files(3, "synapse-configs/default/tasks/t%d.xml", "%d", old), hold: true},
 
 		"two CARs":               {gone: cars[:2]},
 		"one CAR stays":          {gone: cars, kept: files(1, "carbonapps/other%d.car", "%d", old)},

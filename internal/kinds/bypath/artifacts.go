@@ -36,6 +36,11 @@ func isStockApplication(dir string) bool {
 }
 
 func isSite(file string) bool {
-	dir := path.Dir(file)
-	return dir == "sites-enabled" || dir == "conf.d" && path.Ext(file) == ".conf"
+	switch path.Dir(file) {
+	case "sites-enabled", "streams-enabled":
+		return true
+	case "conf.d":
+		return path.Ext(file) == ".conf" || path.Ext(file) == ".cfg"
+	}
+	return false
 }

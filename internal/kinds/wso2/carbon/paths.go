@@ -36,8 +36,14 @@ func IsService(file string) bool {
 		return folder == "dataservices"
 	case ".aar":
 		return folder == "axis2services"
+	case ".siddhi":
+		return folder == "siddhi-files" || isAtTop
+	case ".siddhiql":
+		return folder == "executionplans"
 	case ".xml":
-		return IsSynapseFile(file) && slices.Contains([]string{"api", "proxy-services", "inbound-endpoints"}, folder)
+		ofSynapse := []string{"api", "proxy-services", "inbound-endpoints", "tasks", "message-processors"}
+		handlesEvents := folder == "eventpublishers" || folder == "eventreceivers"
+		return handlesEvents || IsSynapseFile(file) && slices.Contains(ofSynapse, folder)
 	}
 	return false
 }
