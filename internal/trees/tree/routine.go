@@ -3,6 +3,7 @@ package tree
 import (
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
@@ -28,7 +29,7 @@ func (n *Node) routineFiles(t config.Tree) func(manifest.Path) bool {
 
 		isNamed := slices.ContainsFunc(named, func(list *manifest.Ignore) bool { return list != nil && list.Match(p, false) })
 		inTreeOfCertificates := t.Hooks.SharedWith != ""
-		return isNamed || inTreeOfCertificates || belongsToCertificate(p)
+		return isNamed || inTreeOfCertificates || belongsToCertificate(p) || isPasswordFile(p)
 	}
 }
 
@@ -37,3 +38,6 @@ func belongsToCertificate(p manifest.Path) bool {
 	companions := []string{".csr", ".crl", ".der", ".ocsp", ".issuer", ".sctl"}
 	return takeback.MayBeKeyOrCertificate(p) || slices.Contains(companions, path.Ext(string(p)))
 }
+
+// isPasswordFile judges a file by its name. nginx reads it at each request, so its edit is in force without a reload.
+func isPasswordFile(p manifest.Path) bool { return strings.Contains(p.Base(), "htpasswd") }
