@@ -31,7 +31,8 @@ func TestPromise_NoSinglePoint_Mistakes(t *testing.T) {
 				{"echo 'server { listen 80; return 500; }' >" + defaultSite, "change-taken-back"},
 				{": >" + defaultSite, "change-taken-back"},
 				{": >/etc/nginx/nginx.conf", "edits-refused"},
-				{"systemctl stop nginx; rm -r /etc/nginx/*; sleep 3; cp -a /root/stock/* /etc/nginx; systemctl start nginx", "edits-untried"},
+				{reinstall("cp -r"), "edits-untried"},
+				{reinstall("cp -a"), "paths-held"}, // files with old times are held like a backup
 				{"rm -rf /etc/nginx/*", "not-ready"},
 			} {
 				t.Logf("%s: %s", time.Now().Format(time.TimeOnly), m.script)
@@ -51,6 +52,11 @@ func TestPromise_NoSinglePoint_Mistakes(t *testing.T) {
 			h.Must(t, "nginx -t")
 		})
 	}
+}
+
+// reinstall returns a script that replaces the files of a stopped nginx by the stock ones.
+func reinstall(copyCommand string) string {
+	return "systemctl stop nginx; rm -r /etc/nginx/*; sleep 3; " + copyCommand + " /root/stock/* /etc/nginx; systemctl start nginx"
 }
 
 // awaitFinding waits until a machine has a finding that is more than a note.
