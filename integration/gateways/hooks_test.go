@@ -4,7 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // TestCheckedConfiguration breaks the configuration of nginx on one node. No other node ever has
@@ -65,4 +67,30 @@ func breakAndMend(t *testing.T, nodes []checked) {
 	for _, n := range []checked{two, three} {
 		n.serves(4)
 	}
+}
+
+// TestReloadWhileTheDaemonIsStopped edits a page during a stop. The edit goes on if its writer has reloaded nginx, and waits otherwise.
+func TestReloadWhileTheDaemonIsStopped(t *testing.T) {
+	t.Parallel()
+	nodes := startChecked(t, nginxSite(t), ", quiet: evidence}")
+	author, other := nodes[0], nodes[1]
+	page := author.site.good
+	const routineTime = 3 * time.Second // after which a file goes on that needs no reload
+
+	author.stop()
+	author.must("config", "set", "trees.server.hooks.pid_file", filepath.Join(filepath.Dir(author.tree), "pid"))
+	author.write("pages/shop", page(2))
+	author.gateway.signal(syscall.SIGHUP)
+	author.serves(2)
+	author.start()
+	other.serves(2)
+	author.must("wait")
+
+	author.stop()
+	author.write("pages/shop", page(3))
+	author.start()
+	author.waitForStatus("reloads the gateway or runs `gatesync wait`")
+	time.Sleep(2 * routineTime) // nothing shows that an edit will not go on
+	author.serves(2)
+	other.has(page(2))
 }

@@ -93,7 +93,8 @@ func (p *Planner) AwaitsWriter() bool { return p.writer.Lasts() }
 type unreadDraft struct{ askedUnread, unread time.Time }
 
 // nextUnread returns the files of an edit that rests, once. If the gateway reads none of them, as with a backup
-// copy, nobody will reload it for them. They would then keep it from loading the changes of other nodes.
+// copy, or has read them while the daemon was stopped, nobody will reload it for them.
+// They would then keep it from loading the changes of other nodes.
 func (t *Tree) nextUnread(now time.Time, plan *Plan) []manifest.Path {
 	own := t.Disk.Draft
 	if own.Others == nil || t.askedUnread.Equal(own.Last) || !plan.reached(now, own.Last.Add(routineWrite)) {
@@ -103,5 +104,5 @@ func (t *Tree) nextUnread(now time.Time, plan *Plan) []manifest.Path {
 	return *own.Others
 }
 
-// NoteUnread notes that the gateway reads no file of TreePlan.AskUnread. last is the loop.Draft.Last of that plan.
+// NoteUnread notes that no reload is due for the files of TreePlan.AskUnread. last is the loop.Draft.Last of that plan.
 func (t *Tree) NoteUnread(last time.Time) { t.unread = last }

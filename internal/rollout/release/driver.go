@@ -33,6 +33,7 @@ type driver struct {
 	wake    await.Signal
 	decided await.Broadcast
 	workers workers.Observer // belongs to the goroutine
+	began   time.Time        // it has seen no reload before then
 
 	life longlock.Mutex // held while the goroutine starts or stops
 	stop func()
@@ -47,7 +48,7 @@ type driver struct {
 
 // driverFor returns the driver that a tree shares with those that hooks.shared_with connects to it.
 func driverFor(cfg Config, hasHooks bool) *driver {
-	d := &driver{wake: await.NewSignal(), planner: planner.Planner{Self: cfg.Self, Name: cfg.Name}}
+	d := &driver{wake: await.NewSignal(), began: time.Now(), planner: planner.Planner{Self: cfg.Self, Name: cfg.Name}}
 	if cfg.Shared != nil && hasHooks {
 		found, _ := cfg.Shared.LoadOrStore(cmp.Or(cfg.Hooks.SharedWith, cfg.Tree), d)
 		d, _ = found.(*driver)
@@ -271,8 +272,11 @@ func (g *Gate) carryOut(plan planner.TreePlan, all planner.Plan) {
 	job(plan.Pass > 0, func() { g.pass(g.ctx, plan.Pass) }, func() { t.PassEnded(time.Now()) })
 	job(plan.RecheckEdits, g.disk.RecheckRefused, func() {})
 
-	commands, lastWrite, isUnread := d.commands, t.Disk.Draft.Last, false
-	job(len(plan.AskUnread) > 0 && commands != nil, func() { isUnread = commands.readsNone(g, plan.AskUnread) }, func() {
+	commands, loadedAt, lastWrite, isUnread := d.commands, d.planner.Workers.Started, t.Disk.Draft.Last, false
+	askUnread := func() {
+		isUnread = g.wasLoadedUnseen(plan.AskUnread, loadedAt) || commands.readsNone(g, plan.AskUnread)
+	}
+	job(len(plan.AskUnread) > 0 && commands != nil, askUnread, func() {
 		if isUnread {
 			t.NoteUnread(lastWrite)
 		}

@@ -136,6 +136,17 @@ func (g *Gate) offer(ctx context.Context, edits []manifest.Change) *planner.Offe
 	return offer
 }
 
+// wasLoadedUnseen reports whether somebody has written some paths and has then reloaded or started the gateway,
+// all while the daemon was stopped. loadedAt is when the present workers have started, or zero.
+func (g *Gate) wasLoadedUnseen(paths []manifest.Path, loadedAt time.Time) bool {
+	if !loadedAt.Before(g.driver.began) {
+		return false
+	}
+
+	_, last := g.writtenIn(lists.Map(paths, func(p manifest.Path) manifest.Change { return manifest.Change{Path: p} }))
+	return !last.IsZero() && last.Before(loadedAt)
+}
+
 // writtenIn returns when some edits were made, or zero times if that is unknown. A deletion has the time of its directory.
 func (g *Gate) writtenIn(edits []manifest.Change) (first, last time.Time) {
 	if len(edits) == 0 || len(edits) > maxTimedPaths {
