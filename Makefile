@@ -184,6 +184,10 @@ staticcheck: tools
 	$(TOOLS)/staticcheck -tags replay ./internal/testbed/vhost
 	cd tools && $(TOOLS)/staticcheck ./...
 
+# Without a limit, git still finds the moved files, whose old lines would otherwise count as new.
+golangci: export GIT_CONFIG_COUNT := 1
+golangci: export GIT_CONFIG_KEY_0 := diff.renameLimit
+golangci: export GIT_CONFIG_VALUE_0 := 0
 golangci: $(GOLANGCI) ## dropped errors, error wrapping and long lines, in the code that is newer than the baseline in .golangci.yml
 	$(GOLANGCI) run ./...
 	$(GOLANGCI) run --build-tags gatesync_nextformat ./raftstore/...

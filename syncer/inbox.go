@@ -34,7 +34,10 @@ type inbox struct {
 }
 
 func newInbox() *inbox {
-	return &inbox{hints: map[manifest.Path]bool{}, newDirs: map[manifest.Path]time.Time{}, location: loop.LocationChanged{Unknown: true}, ready: await.NewSignal()}
+	return &inbox{
+		hints: map[manifest.Path]bool{}, newDirs: map[manifest.Path]time.Time{},
+		location: loop.LocationChanged{Unknown: true}, ready: await.NewSignal(),
+	}
 }
 
 // hint posts Hinted, merged with the waiting hints.

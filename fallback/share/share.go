@@ -120,7 +120,8 @@ type Config struct {
 func New(c Config) *Share {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	s := &Share{
-		path: c.Path, cluster: c.Cluster, self: c.Self, memberNonces: c.MemberNonces, checkApart: c.CheckApart, logger: c.Logger, wake: await.NewSignal(),
+		path: c.Path, cluster: c.Cluster, self: c.Self, memberNonces: c.MemberNonces, checkApart: c.CheckApart,
+		logger: c.Logger, wake: await.NewSignal(),
 		unusable: "not checked yet", since: time.Now(), seenNonces: map[cluster.NodeID]string{}, readFailures: map[cluster.NodeID]readFailure{},
 		parcels: map[string]*parcel{}, loggedWrong: map[string]bool{},
 	}

@@ -87,7 +87,8 @@ func obstacle(p manifest.Path, n loop.Note, verb loop.Verb) string {
 	case n.Guard == loop.GuardUnlinked:
 		return fmt.Sprintf("%q %s: connect the trees, or name the link under `ignore`", p, n.Why)
 	case n.Guard == loop.GuardUnfit:
-		return fmt.Sprintf("%q %s, which cannot be replicated: change or delete it, or name it under `ignore` of the tree in gatesync.yaml", p, n.Why)
+		return fmt.Sprintf("%q %s, which cannot be replicated: change or delete it, "+
+			"or name it under `ignore` of the tree in gatesync.yaml", p, n.Why)
 	}
 	return ""
 }

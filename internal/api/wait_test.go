@@ -152,7 +152,7 @@ func newExpiringDialer(t *testing.T) fixedDialer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { conn.Close() })
+	t.Cleanup(func() { _ = conn.Close() }) // the test has its result
 	return fixedDialer{conn}
 }
 
@@ -230,7 +230,8 @@ func (frozenDialer) Dial(ctx context.Context, _ cluster.NodeID) (*grpc.ClientCon
 func TestWaitNoticesAMemberThatFreezes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := cluster.Member{ID: "n-2", Name: "gw2"}
-		s := &localService{cfg: LocalConfig{Self: "n-1", Log: memberLog{members: []cluster.Member{m}}, Peers: peersOf(t, m), Dial: frozenDialer{}}}
+		log := memberLog{members: []cluster.Member{m}}
+		s := &localService{cfg: LocalConfig{Self: "n-1", Log: log, Peers: peersOf(t, m), Dial: frozenDialer{}}}
 		if err := s.cfg.Peers.Hear(m.ID, &pb.NodeState{Id: "n-2"}, nil); err != nil {
 			t.Fatal(err)
 		}

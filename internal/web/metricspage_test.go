@@ -53,7 +53,8 @@ func TestAlerts(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("needs promtool: apt-get install prometheus")
 	}
-	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", "../../dist/monitoring/rules_test.yaml").CombinedOutput(); err != nil {
+	promtool := exec.CommandContext(t.Context(), "promtool", "test", "rules", "../../dist/monitoring/rules_test.yaml")
+	if out, err := promtool.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -95,7 +95,8 @@ func (t *Tree) RepairAccess() error {
 	}
 	err = errors.Join(err, t.noteRootAccess(g.FS, t.AccessPolicy().Root))
 	for _, s := range t.accounts.substitutes.all() {
-		if t.hooks.MayWrite() == nil && t.choosesAccount(s.Class) && t.AccessPolicy().Level != access.ModeOnly && t.idFor(g.FS, s.Class, s.Name) != nil {
+		if t.hooks.MayWrite() == nil && t.choosesAccount(s.Class) && t.AccessPolicy().Level != access.ModeOnly &&
+			t.idFor(g.FS, s.Class, s.Name) != nil {
 			err = errors.Join(err, t.replaceSubstitute(g.FS, s))
 		}
 	}

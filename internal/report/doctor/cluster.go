@@ -55,14 +55,16 @@ func checkMembers(s *checkBuilder, f Facts) {
 	checkReach(s, c)
 	for _, m := range c.Members {
 		if m.Proxy != "" {
-			s.note(m.Name, "it is reached through the proxy %s (HTTPS_PROXY in the environment of this command; the daemon has its own environment); NO_PROXY exempts hosts", m.Proxy)
+			s.note(m.Name, "it is reached through the proxy %s (HTTPS_PROXY in the environment of this command; "+
+				"the daemon has its own environment); NO_PROXY exempts hosts", m.Proxy)
 		}
 		if m.Err != "" {
 			unreachable(s, c, m)
 			continue
 		}
 		if m.Took > slowHandshake {
-			s.warn(m.Name, "check the network between the two machines (loss, DNS, a firewall that drops packets) and the load there", "it took %s until both nodes had accepted each other", short(m.Took))
+			s.warn(m.Name, "check the network between the two machines (loss, DNS, a firewall that drops packets) and the load there",
+				"it took %s until both nodes had accepted each other", short(m.Took))
 		}
 		if x, off := c.clocks().Judge(m.clock()); off && m.HasClock {
 			s.found(m.Name, x)

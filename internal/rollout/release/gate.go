@@ -385,7 +385,8 @@ func (g *Gate) refuse(o Outcome, err error, newest, from manifest.View) {
 		is.Revision, is.Since = g.refused.Revision, g.refused.Since
 	}
 	if g.refused == nil || g.refused.Why != is.Why {
-		g.cfg.Logger.Warn("the check refuses what was committed, so this node keeps its files", "tree", g.cfg.Tree, "revision", newest.Revision, "why", is.Why)
+		g.cfg.Logger.Warn("the check refuses what was committed, so this node keeps its files",
+			"tree", g.cfg.Tree, "revision", newest.Revision, "why", is.Why)
 	}
 	g.refused, g.failed, g.checked = is, newest.Manifest, &o
 	why := fmt.Sprintf("its check refuses revision %d", is.Revision)
