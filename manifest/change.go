@@ -106,7 +106,21 @@ type Changeset struct {
 	// unless InPlace says that its directory has the files already.
 	Interrupts, InPlace bool
 	Undoes              []Revision
+
+	// Import says what the changeset means for the tree's first import. It needs log format 10.
+	Import ImportStep
 }
+
+// ImportStep is the place of a changeset in a first import that takes several revisions.
+type ImportStep uint8
+
+// The steps. One that ends an import makes a revision even if it has no changes.
+const (
+	NoImport       ImportStep = iota
+	ImportPart                // more files will follow, so the author becomes View.Importer
+	ImportEnd                 // the importer has sent all files
+	ImportAccepted            // a person accepts the committed part, on any node
+)
 
 // Reason is why a change was refused.
 type Reason uint8

@@ -159,4 +159,6 @@ type View struct {
 	Manifest *Manifest
 	// Rollout is set while not all nodes may take the newest revisions of the tree.
 	Rollout *Rollout
+	// Importer is the id of the node that has committed only a part of the tree's first import, or "".
+	Importer string
 }

@@ -52,6 +52,9 @@ const MemberKeysFormat = 10
 // GatewayTreesFormat is the format from which a member says for which trees it has a gateway.
 const GatewayTreesFormat = 10
 
+// ImportsFormat is the format from which the log records an unfinished first import.
+const ImportsFormat = 10
+
 // feature is a change of the machine's behaviour. Its value is the number of the
 // format that introduces it.
 type feature uint32

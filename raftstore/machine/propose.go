@@ -67,7 +67,10 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 	}
 	result := manifest.Result{Refused: w.refused}
 	unchecked := c.GetUnchecked() && s.has(UnattendedFormat)
-	if len(w.committed) > 0 || unchecked && len(c.GetChanges()) == 0 {
+	importer := s.importerAfter(t, id.Node, c)
+	endsImport := t.importer != "" && importer == ""
+	if len(w.committed) > 0 || unchecked && len(c.GetChanges()) == 0 || endsImport {
+		t.importer = importer
 		result.Revision = w.revision
 		t.nodes, t.shared = w.nodes, nil
 		commit := s.worded(manifest.Commit{
@@ -80,6 +83,21 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 	}
 	result.AsOf = s.revision
 	return &pb.Outcome{Result: proto.FromResult(result)}
+}
+
+// importerAfter returns the importer that a tree has once a changeset is committed.
+func (s *state) importerAfter(t *tree, author string, c *pb.Changeset) string {
+	if !s.has(ImportsFormat) {
+		return ""
+	}
+
+	switch step := c.GetImportStep(); {
+	case step == uint32(manifest.ImportPart) && t.importer == "":
+		return author
+	case step == uint32(manifest.ImportEnd) && t.importer == author, step == uint32(manifest.ImportAccepted):
+		return ""
+	}
+	return t.importer
 }
 
 // wellFormed refuses a changeset whose own fields are invalid, and text that a

@@ -144,6 +144,7 @@ func (r *stateRestorer) addTree(st *pb.SnapshotTree) error {
 	}
 	r.tree = r.trees[t.GetName()]
 	r.tree.places.epochs, r.tree.rolloutEpochs, r.tree.ended = st.GetEpochs(), st.GetRolloutEpochs(), st.GetEnded()
+	r.tree.importer = st.GetImporter()
 	return nil
 }
 

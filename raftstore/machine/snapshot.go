@@ -97,7 +97,7 @@ func (f *Frozen) header() *pb.SnapshotHeader {
 func (f *Frozen) writeTrees(w snapshotWriter) {
 	for _, name := range slices.Sorted(maps.Keys(f.trees)) {
 		t := f.trees[name]
-		about := &pb.SnapshotTree{Tree: t.info, Epochs: t.places.epochs, RolloutEpochs: t.rolloutEpochs, Ended: t.ended}
+		about := &pb.SnapshotTree{Tree: t.info, Epochs: t.places.epochs, RolloutEpochs: t.rolloutEpochs, Ended: t.ended, Importer: t.importer}
 		w.put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Tree{Tree: about}})
 		t.nodes.All(func(p manifest.Path, n manifest.Node) bool {
 			w.put(&pb.SnapshotRecord{Of: &pb.SnapshotRecord_Node{Node: &pb.SnapshotNode{

@@ -68,4 +68,5 @@ func (s *state) endTree(t *tree, by *pb.Member, now int64) {
 	about := manifest.Commit{Time: now, Message: "the tree has ended, because its last node has removed it"}
 	s.commitApplied(t, s.applied(t, by.GetId(), changes), "gatesync", about)
 	t.ended, t.rollout = true, nil
+	t.importer = ""
 }

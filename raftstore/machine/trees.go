@@ -28,6 +28,8 @@ type tree struct {
 	shared *manifest.Manifest
 	places treeRoots
 	ended  bool // it is empty, and only its history is of use
+	// importer is manifest.View.Importer. It outlasts that node's membership, because the files are still missing then.
+	importer string
 	// rollout is set while not all nodes may take the newest revisions. rolloutEpochs is the
 	// newest epoch of any rollout of the tree.
 	rollout       *manifest.Rollout
@@ -51,7 +53,7 @@ func (m *Machine) View(name string) (manifest.View, bool) {
 	if !ok {
 		return manifest.View{}, false
 	}
-	return manifest.View{Tree: name, Revision: m.revision, Manifest: t.share(), Rollout: t.rollout}, true
+	return manifest.View{Tree: name, Revision: m.revision, Manifest: t.share(), Rollout: t.rollout, Importer: t.importer}, true
 }
 
 // Trees lists the trees that have not ended, by name.

@@ -2081,6 +2081,7 @@ type SnapshotTree struct {
 	Epochs        uint64                 `protobuf:"varint,50,opt,name=epochs,proto3" json:"epochs,omitempty"`                                     // the highest epoch of a steward so far
 	RolloutEpochs uint64                 `protobuf:"varint,120,opt,name=rollout_epochs,json=rolloutEpochs,proto3" json:"rollout_epochs,omitempty"` // of its rollouts: the newest that was ever begun
 	Ended         bool                   `protobuf:"varint,1200,opt,name=ended,proto3" json:"ended,omitempty"`                                     // its last node has removed it; since format 8
+	Importer      string                 `protobuf:"bytes,1300,opt,name=importer,proto3" json:"importer,omitempty"`                                // as in manifest.View; since format 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2141,6 +2142,13 @@ func (x *SnapshotTree) GetEnded() bool {
 		return x.Ended
 	}
 	return false
+}
+
+func (x *SnapshotTree) GetImporter() string {
+	if x != nil {
+		return x.Importer
+	}
+	return ""
 }
 
 type SnapshotNode struct {
@@ -3805,12 +3813,14 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\bTAKEOVER\x10\x00\x12\v\n" +
 	"\aRECOVER\x10\x01\x12\n" +
 	"\n" +
-	"\x06BACKUP\x10\x02\"\x8e\x01\n" +
+	"\x06BACKUP\x10\x02\"\xab\x01\n" +
 	"\fSnapshotTree\x12(\n" +
 	"\x04tree\x18\x01 \x01(\v2\x14.gatesync.v1.PutTreeR\x04tree\x12\x16\n" +
 	"\x06epochs\x182 \x01(\x04R\x06epochs\x12%\n" +
 	"\x0erollout_epochs\x18x \x01(\x04R\rrolloutEpochs\x12\x15\n" +
-	"\x05ended\x18\xb0\t \x01(\bR\x05ended\"]\n" +
+	"\x05ended\x18\xb0\t \x01(\bR\x05ended\x12\x1b\n" +
+	"\bimporter\x18\x94\n" +
+	" \x01(\tR\bimporter\"]\n" +
 	"\fSnapshotNode\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12%\n" +

@@ -449,6 +449,7 @@ type Changeset struct {
 	Interrupts    bool     `protobuf:"varint,910,opt,name=interrupts,proto3" json:"interrupts,omitempty"`
 	InPlace       bool     `protobuf:"varint,911,opt,name=in_place,json=inPlace,proto3" json:"in_place,omitempty"`
 	Undoes        []uint64 `protobuf:"varint,912,rep,packed,name=undoes,proto3" json:"undoes,omitempty"`
+	ImportStep    uint32   `protobuf:"varint,1300,opt,name=import_step,json=importStep,proto3" json:"import_step,omitempty"` // manifest.ImportStep; from format 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -600,6 +601,13 @@ func (x *Changeset) GetUndoes() []uint64 {
 		return x.Undoes
 	}
 	return nil
+}
+
+func (x *Changeset) GetImportStep() uint32 {
+	if x != nil {
+		return x.ImportStep
+	}
+	return 0
 }
 
 // RolloutRules say how the nodes get a change, one group after the other.
@@ -1434,7 +1442,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\"3\n" +
 	"\aReceipt\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05store\x18\x02 \x01(\tR\x05store\"\xa9\x04\n" +
+	"\x05store\x18\x02 \x01(\tR\x05store\"\xcb\x04\n" +
 	"\tChangeset\x12(\n" +
 	"\x02id\x18\x01 \x01(\v2\x18.gatesync.v1.ChangesetIDR\x02id\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12\x12\n" +
@@ -1455,7 +1463,10 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"interrupts\x18\x8e\a \x01(\bR\n" +
 	"interrupts\x12\x1a\n" +
 	"\bin_place\x18\x8f\a \x01(\bR\ainPlace\x12\x17\n" +
-	"\x06undoes\x18\x90\a \x03(\x04R\x06undoes\"\xc5\x01\n" +
+	"\x06undoes\x18\x90\a \x03(\x04R\x06undoes\x12 \n" +
+	"\vimport_step\x18\x94\n" +
+	" \x01(\rR\n" +
+	"importStep\"\xc5\x01\n" +
 	"\fRolloutRules\x12\x16\n" +
 	"\x06canary\x18\x01 \x01(\rR\x06canary\x12!\n" +
 	"\fstep_percent\x18\x02 \x01(\rR\vstepPercent\x12\x1d\n" +
