@@ -218,7 +218,6 @@ func (s *farm) skippedFile() {
 		eventually(s.b.t, time.Minute, "the first save is written", func() error {
 			return withinAsGateway(time.Minute, func() error { return checkFile("/", onDisk, s.serves[savedAPI]) })
 		})
-		time.Sleep(3 * time.Second) // no node can tell two writes apart that both come between two of its regular looks
 
 		s.serves[savedAPI] = api(savedAPI, edition(20+round))
 		s.b.check(withinAsGateway(time.Minute, func() error { return os.WriteFile(onDisk, []byte(s.serves[savedAPI]), 0o644) }))

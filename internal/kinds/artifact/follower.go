@@ -47,6 +47,8 @@ type Report struct {
 	Removed []manifest.Path
 	// Halted is when the gateway has announced its shutdown. It is zero once it starts again.
 	Halted time.Time
+	// LogsBeginning is set with Starting if the log has the first line of that start, so that it will also have the last.
+	LogsBeginning bool
 	// Stopped is set if the gateway is known not to run.
 	Stopped bool
 	// Running has the digest of each file in the state Runs, as text.

@@ -116,6 +116,7 @@ type stored struct {
 	Ledger   *deployer.Ledger `json:"ledger"`
 	Process  process          `json:"process,omitzero"`
 	Halted   time.Time        `json:"halted,omitzero"`
+	Began    time.Time        `json:"began,omitzero"`
 	Up       time.Time        `json:"up,omitzero"`
 	Realms   realms.Book      `json:"realms,omitzero"`
 }
@@ -139,6 +140,7 @@ func newFollower(t kind.Followed, home, dir string, layout deployer.Layout) *fol
 		f.log.position = earlier.Position
 		f.log.process = earlier.Process
 		f.log.parser.Halted = earlier.Halted
+		f.log.parser.Began = earlier.Began
 		f.log.parser.Up = earlier.Up
 		f.realms = earlier.Realms
 	case !errors.Is(err, fs.ErrNotExist):
@@ -329,6 +331,7 @@ func (f *follower) withSilence(r artifact.Report) artifact.Report {
 	r.Halted = f.log.parser.Halted
 	r.Stopped = f.isStopped()
 	r.Starting = f.isStarting()
+	r.LogsBeginning = r.Starting && f.logsBeginning()
 	isHalting := !r.Halted.IsZero() && (r.Stopped || f.facts.Now.Sub(r.Halted) < haltTime)
 	r.Abstains = isHalting || !f.settings.timers.HotDeployment
 	tellsNothing := f.hasNoLog() || f.log.err != nil || f.layout.HasSuperTenant() && !f.ledger.Speaks()
@@ -477,7 +480,8 @@ func (f *follower) save() {
 	if !f.unsaved || !f.log.parser.Empty() { // the position must not be ahead of the ledger
 		return
 	}
-	data, err := json.Marshal(stored{f.log.position, f.ledger, f.log.process, f.log.parser.Halted, f.log.parser.Up, f.realms})
+	parser := &f.log.parser
+	data, err := json.Marshal(stored{f.log.position, f.ledger, f.log.process, parser.Halted, parser.Began, parser.Up, f.realms})
 	if err == nil {
 		err = f.tree.Save(data)
 	}

@@ -284,7 +284,7 @@ func TestANewAPIIsLostOnlyIfItShouldHaveAFile(t *testing.T) {
 			f.Look(artifact.Facts{Now: time.Now()})
 
 			c.prepare(i)
-			report := f.Look(artifact.Facts{Now: time.Now().Add(11 * time.Second)})
+			report := f.Look(artifact.Facts{Now: time.Now().Add(11 * time.Minute)})
 			if got := report.Of(file, manifest.Digest{}); (got.State == artifact.Lost) != c.isLost {
 				t.Error(got)
 			}

@@ -117,3 +117,11 @@ func (f *follower) isStarting() bool {
 	isRecent := began.After(parser.Up) && f.facts.Now.Sub(began).Abs() < longestStart
 	return f.log.err == nil && isRecent && !process.hasEnded(parser.Halted) && parser.Halted.Before(began)
 }
+
+// logsBeginning reports whether the log has the first line of a start, and not the last. A process starts only once,
+// so a client has written such a line if the living process has said that it serves.
+func (f *follower) logsBeginning() bool {
+	process, parser := f.log.process, &f.log.parser
+	isImitated := process.alive && parser.Up.After(process.Started)
+	return parser.Began.After(parser.Up) && !isImitated
+}

@@ -71,6 +71,7 @@ func (g *Gate) endWatch(look serving.Look, placed planner.Files) <-chan time.Tim
 	w, tracker := &g.watching, g.facts.Tracker
 
 	look.LogsStart = g.following.report.Starting
+	look.LogsBeginning = g.following.report.LogsBeginning
 	before := w.watch
 	w.watch = before.After(look)
 	w.endedLooks++

@@ -61,7 +61,7 @@ type Facts struct {
 func (f Facts) Condition() Condition {
 	w := f.Watch
 	isOverdue := f.Now.Sub(w.startedAt) >= StartTime
-	hasHadItsTime := w.phase == answering && f.Now.Sub(w.since) >= f.Patience
+	hasHadItsTime := w.phase == answering && f.Now.Sub(w.since) >= f.Patience && !w.last.LogsBeginning
 
 	switch {
 	case f.IsSwitchDue:

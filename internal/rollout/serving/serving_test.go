@@ -26,6 +26,10 @@ func logsStart(second int, port Port, pid int) event {
 	return event{second: second, look: Look{Port: port, PID: pid, LogsStart: true}}
 }
 
+func logsBeginning(second int, port Port, pid int) event {
+	return event{second: second, look: Look{Port: port, PID: pid, LogsStart: true, LogsBeginning: true}}
+}
+
 func passes(second int) event { return event{second: second, passes: true} }
 
 // factsAfter returns the facts at the time of the last event.
@@ -61,6 +65,11 @@ func TestConditionAfterLooks(t *testing.T) {
 		"health is older than the stop":     {[]event{up, sees(2, Closed, 8), sees(3, Answers, 8), passes(1)}, Starting},
 		"its log awaits the start's end":    {[]event{up, sees(2, Closed, 8), logsStart(3, Answers, 8), passes(4)}, Starting},
 		"its log never tells that":          {[]event{up, sees(2, Closed, 8), logsStart(3, Answers, 8), passes(33)}, Serves},
+		"its log shows a long start":        {[]event{up, sees(2, Closed, 8), logsBeginning(3, Answers, 8), passes(300)}, Starting},
+		"and then its end":                  {[]event{up, logsBeginning(3, Answers, 8), sees(300, Open, 8), passes(301)}, Serves},
+		"the daemon starts during it":       {[]event{logsBeginning(0, Answers, 8), passes(100)}, Starting},
+		"and reads the log later":           {[]event{up, logsBeginning(2, Answers, 7), passes(100)}, Starting},
+		"a client imitates that line":       {[]event{up, logsBeginning(100, Open, 7)}, Serves},
 		"its start ends in a crash":         {[]event{up, sees(2, Closed, 8), sees(9, Closed, 0)}, Stopped},
 		"its start never ends":              {[]event{up, sees(2, Closed, 8), sees(602, Closed, 8)}, Fails},
 		"it crashes again and again":        {[]event{up, sees(2, Closed, 8), sees(598, Closed, 0), sees(603, Closed, 9)}, Fails},
@@ -84,12 +93,13 @@ func TestConditionWithTheResultsOfHooks(t *testing.T) {
 		edit   func(*Facts)
 		want   Condition
 	}{
-		"health has failed":             {[]event{up}, fails, Fails},
-		"it has failed during a start":  {[]event{up, restart, sees(80, Answers, 8)}, fails, Starting},
-		"and has had its time after it": {[]event{up, restart, sees(80, Answers, 8), sees(110, Open, 8)}, fails, Fails},
-		"it has stopped with a change":  {[]event{up, sees(2, Closed, 0)}, func(f *Facts) { f.IsStopSuspect = true }, Fails},
-		"it is stopped for a switch":    {[]event{up, sees(2, Closed, 0)}, func(f *Facts) { f.IsSwitchDue = true }, Switching},
-		"no hook has run":               {[]event{sees(0, NoPort, 0)}, func(f *Facts) { f.HasResult = false }, Unknown},
+		"health has failed":              {[]event{up}, fails, Fails},
+		"it has failed during a start":   {[]event{up, restart, sees(80, Answers, 8)}, fails, Starting},
+		"and has had its time after it":  {[]event{up, restart, sees(80, Answers, 8), sees(110, Open, 8)}, fails, Fails},
+		"unless its log shows the start": {[]event{up, restart, logsBeginning(80, Answers, 8), logsBeginning(200, Open, 8)}, fails, Starting},
+		"it has stopped with a change":   {[]event{up, sees(2, Closed, 0)}, func(f *Facts) { f.IsStopSuspect = true }, Fails},
+		"it is stopped for a switch":     {[]event{up, sees(2, Closed, 0)}, func(f *Facts) { f.IsSwitchDue = true }, Switching},
+		"no hook has run":                {[]event{sees(0, NoPort, 0)}, func(f *Facts) { f.HasResult = false }, Unknown},
 	} {
 		f := factsAfter(c.events)
 		c.edit(&f)

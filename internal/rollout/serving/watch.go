@@ -5,7 +5,7 @@ import "time"
 const (
 	// StartTime is how long a start may take before it counts as failed.
 	StartTime = 10 * time.Minute
-	// logDelay is how long a gateway that answers may take to log the end of its start. Its log level may hide that line.
+	// logDelay is how long a gateway that answers may take to log something about its start. Its log level may hide those lines.
 	logDelay = 30 * time.Second
 	// crashGap is the longest pause between two starts that count as one, because a service manager repeats a start that fails.
 	crashGap = time.Minute
@@ -28,8 +28,10 @@ type Look struct {
 	At   time.Time // when it began
 	Port Port
 	PID  int // of the gateway's process, or 0 if none was found
-	// LogsStart is set while the gateway's log has the beginning of a start, and not its end.
+	// LogsStart is set while the gateway's log lacks the end of a start that has begun.
 	LogsStart bool
+	// LogsBeginning is set if the log also has the beginning of that start, so that it will have the end.
+	LogsBeginning bool
 }
 
 // phase is how far a gateway is since its last stop.
@@ -85,6 +87,8 @@ func (w Watch) phaseAfter(l Look) phase {
 	isReplaced := hasNewProcess && w.pid != 0
 	hasEnded := l.PID == 0 && w.pid != 0
 	startsUnseen := l.LogsStart && w.pid == 0
+	isJustAssumed := w.phase == unseen || l.At.Sub(w.since) < logDelay // the first looks may precede the reading of the log
+	isStillStarting := l.LogsBeginning && isJustAssumed
 
 	switch {
 	case l.Port == Closed && (hasNewProcess || startsUnseen):
@@ -93,7 +97,7 @@ func (w Watch) phaseAfter(l Look) phase {
 		return down
 	case w.phase == unseen && l.Port == Silent:
 		return booting
-	case w.IsProven() && !isReplaced:
+	case w.IsProven() && !isReplaced && !isStillStarting:
 		return proven
 	case l.Port == Answers, w.phase == answering && !isReplaced:
 		return answering
@@ -121,7 +125,7 @@ func (w Watch) HidesProcess() bool { return w.pid == 0 && w.last.PID == 0 }
 
 // AfterSuccess returns the watch with a success of health that began at some time, and covers the files of the start.
 func (w Watch) AfterSuccess(began, now time.Time) Watch {
-	awaitsLog := w.last.LogsStart && (w.phase != answering || now.Sub(w.since) < logDelay)
+	awaitsLog := w.last.LogsStart && (w.last.LogsBeginning || w.phase != answering || now.Sub(w.since) < logDelay)
 	if w.IsProven() || w.last.Port == Closed || awaitsLog || began.Before(w.stoppedAt) {
 		return w
 	}

@@ -115,7 +115,7 @@ func (l *Ledger) updateState(w *write, echo artifact.Fate) {
 		l.fileWrittenBack(w)
 	case w.fitsSave():
 		l.saveWritten(w.key, w.Path)
-		l.doubtUnwatchedSave(w)
+		l.doubtSharedSave(f)
 	case echo != artifact.Edit:
 		f.echoed(echo, &w.was)
 	case w.was.Echo == artifact.Reprint && w.Digest == f.Runs: // the file is back, and has the time that the deployer skips

@@ -68,7 +68,7 @@ func TestLinesWithoutProgressKeepNoFilePending(t *testing.T) {
 	s := running(t, "2.6.0", "api/a")
 	s.filter = func(string) bool { return false }
 	s.place("v2", "api/a")
-	for range 65 {
+	for range longestStep/(5*time.Second) + 5 {
 		s.parser.add(Entry{Event: Working, At: s.now, Tenant: SuperTenant})
 		s.pass(5 * time.Second)
 	}

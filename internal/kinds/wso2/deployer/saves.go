@@ -1,6 +1,7 @@
 package deployer
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,6 +29,8 @@ type save struct {
 	Replaces bool `json:"replaces,omitempty"`
 	// Queued is set if the deployer had a reason to load the file.
 	Queued bool `json:"queued,omitempty"`
+	// IsOwed is set if only a write can explain the lines. A busy gateway is late with it, so the save lasts up to longestStep.
+	IsOwed bool `json:"owed,omitempty"`
 }
 
 // loss is a save that has reached no file.
@@ -55,7 +58,15 @@ func (l *Ledger) itemOfLoss(lost *loss) artifact.Item {
 
 // explains reports whether a write at some time may be that of a save, which may be nil.
 func (l *Ledger) explains(s *save, write time.Time) bool {
-	return s != nil && write.Sub(s.Last) < l.saveTime()
+	return s != nil && write.Sub(s.Last) < l.patienceFor(s)
+}
+
+// patienceFor returns how long after its last line the write of a save may come.
+func (l *Ledger) patienceFor(s *save) time.Duration {
+	if s.IsOwed {
+		return max(longestStep, l.saveTime())
+	}
+	return l.saveTime()
 }
 
 func (l *Ledger) isSaving(p manifest.Path) bool {
@@ -68,7 +79,7 @@ func (l *Ledger) BeingWritten(now time.Time) (paths []manifest.Path) {
 	for key, s := range l.Saves {
 		named := l.withName(key)
 		paths = append(paths, named...)
-		if len(named) == 0 && !l.explains(s, now) {
+		if len(named) == 0 && now.Sub(s.Last) >= l.saveTime() {
 			paths = append(paths, "")
 		}
 	}
@@ -98,6 +109,7 @@ func (l *Ledger) noteSave(key string, e Entry) {
 		}
 		l.noteConfirmed(p)
 		f.saved()
+		l.doubtSharedSave(f)
 		return
 	}
 
@@ -126,22 +138,18 @@ func (l *Ledger) saveWritten(key string, p manifest.Path) {
 	l.Files[p].saved()
 }
 
-// longestBlindTime is the longest pause between two looks that is taken to hide only one write of a file.
-const longestBlindTime = 2 * time.Second
-
-// doubtUnwatchedSave waits for the deployer's line if another machine may have overwritten a save before any look has found it.
+// doubtSharedSave waits for the deployer's line about a file on a file server, where another machine may have overwritten
+// the save before any look has found it. Neither the times of the looks nor the server's clock can rule that out.
 // The deployer would skip that version as the gateway's own, so the file gets an offer.
-func (l *Ledger) doubtUnwatchedSave(w *write) {
-	blindTime := w.Since.Sub(lists.Latest(l.Heard, w.save.First))
-	isOnFileServer := l.in.OtherClock
-	if !isOnFileServer || l.Heard.IsZero() || !l.Timers.HotDeployment || blindTime <= longestBlindTime {
+func (l *Ledger) doubtSharedSave(f *file) {
+	if !l.in.OtherClock || l.Heard.IsZero() || !l.Timers.HotDeployment {
 		return
 	}
 
-	w.f.Runs = ""
-	w.f.Noticed = l.in.Now
-	w.f.Doubt.miss()
-	l.await(w.f)
+	f.Runs = ""
+	f.Noticed = l.in.Now
+	f.Doubt.miss()
+	l.await(f)
 }
 
 // overtakeSave notes that the deployer has loaded or dropped an artifact. That undoes a save which is not written yet.
@@ -184,7 +192,8 @@ func (l *Ledger) expireSaves() {
 	maps.DeleteFunc(l.Losses, func(_ string, lost *loss) bool { return l.in.Now.Sub(lost.At).Abs() > lossTime })
 
 	for key, s := range l.Saves {
-		if l.in.Now.Sub(s.Last).Abs() < l.saveTime() {
+		s.IsOwed = !l.in.Deaf && l.wasWatched(s) && l.isUnwritten(key, s) && l.pathOfLoss(key) != ""
+		if l.in.Now.Sub(s.Last).Abs() < l.patienceFor(s) {
 			continue
 		}
 		l.giveUpSave(key, l.in.Deaf)
@@ -213,16 +222,21 @@ func (l *Ledger) giveUpSave(key string, hasStopped bool) {
 	}
 
 	isObserved := l.wasWatched(s) || hasStopped && publisher.OwnerOf(key) != ""
-	if s.Versions == 0 || s.Removes || s.Queued || !isObserved {
-		return
+	if isObserved && l.isUnwritten(key, s) {
+		l.lose(key, "It has not written that change into the file. No other gateway serves it, and neither does this one after a restart.")
+	}
+}
+
+// isUnwritten reports whether a save has put a version into memory that no file has, and that the deployer does not account for.
+func (l *Ledger) isUnwritten(key string, s *save) bool {
+	if s.Versions == 0 || s.Removes || s.Queued {
+		return false
 	}
 
 	files := lists.Filter(l.withName(key), l.mayBeOnDisk)
 	isNew := len(files) == 0 && !l.APIsFromDatabase
-	isUnwritten := len(files) == 1 && s.Replaces && !l.ahead[files[0]] && l.Files[files[0]].Since.Before(s.First)
-	if isNew || isUnwritten {
-		l.lose(key, "It has not written that change into the file. No other gateway serves it, and neither does this one after a restart.")
-	}
+	isUnchanged := len(files) == 1 && s.Replaces && !l.ahead[files[0]] && l.Files[files[0]].Since.Before(s.First)
+	return isNew || isUnchanged
 }
 
 // giveUpDeletion reports the deletion of an API that the gateway's stop has kept from reaching the file.
@@ -239,28 +253,31 @@ func (l *Ledger) giveUpDeletion(key string, s *save) {
 	}
 }
 
-// lose reports that a part of a save has reached no file, unless the Publisher has shown an error for that save.
-// The report names the file of the API, because that is what its team waits for.
+// lose reports that a part of a save has reached no file.
 func (l *Ledger) lose(key, why string) {
-	_, a := l.apiOf(key)
-	if a != nil && a.HasEndedInFailure() && a.Failure.Error != "" {
-		return
-	}
-
-	named := key
-	if a != nil && a.Main != "" && a.Main != key {
+	if _, a := l.apiOf(key); a != nil && a.Main != "" && a.Main != key {
 		_, _, part := publisher.SplitKey(key)
-		named = a.Main
 		why = fmt.Sprintf("That concerns its part %q. %s", part, why)
 	}
 
-	p, _ := l.onlyWithName(named)
-	if p == "" {
-		p = l.publisherPath(named)
-	}
-	if p != "" && len(l.Losses) < maxNames {
+	if p := l.pathOfLoss(key); p != "" && len(l.Losses) < maxNames {
 		l.Losses[key] = &loss{Path: p, At: l.in.Now, Why: why}
 	}
+}
+
+// pathOfLoss returns the file that the report of a lost part names. That is the file of the API, because its team waits for it.
+// It returns "" if the artifact needs no file, or if the Publisher has shown an error for that save.
+func (l *Ledger) pathOfLoss(key string) manifest.Path {
+	_, a := l.apiOf(key)
+	if a != nil && a.HasEndedInFailure() && a.Failure.Error != "" {
+		return ""
+	}
+
+	if a != nil && a.Main != "" {
+		key = a.Main
+	}
+	p, _ := l.onlyWithName(key)
+	return cmp.Or(p, l.publisherPath(key))
 }
 
 // endLosses notes that a user has dealt with a file. Files that are put back end no loss.

@@ -1,6 +1,7 @@
 package deployer
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -71,6 +72,10 @@ func TestASaveThatIsNeverWrittenIsLost(t *testing.T) {
 			s.restart("2.6.0")
 		}
 		s.pass(11 * time.Second)
+		if !restarts {
+			s.wantLost()
+			s.pass(longestStep)
+		}
 		s.wantLost("api/a", "api/new_v1")
 
 		for _, lost := range s.ledger.Losses {
@@ -138,12 +143,57 @@ func TestAWriteOverAnUnseenSaveIsNotTakenForTheSave(t *testing.T) {
 	}
 }
 
-func TestAWatchedSaveOnAFileServerNeedsNoOffer(t *testing.T) {
-	s := onFileServer(t)
-	s.save("v2", "api/a")
-	s.pass(5 * time.Second)
-	s.want("api/a", artifact.Runs, 0)
+func TestNoWriteOnAFileServerHidesAnother(t *testing.T) {
+	for _, ahead := range []time.Duration{-time.Hour, -10 * time.Second, -2 * time.Second, time.Millisecond, 3 * time.Second} {
+		for _, gap := range []time.Duration{0, tick, 2 * time.Second} {
+			t.Run(fmt.Sprint("clock ", ahead, " gap ", gap), func(t *testing.T) {
+				s := onFileServer(t)
+				s.fileServerAhead = ahead
+				s.save("v2", "api/a")
+				for s.content[pathOf("api/a")] != contentOf("api/a", "v2") {
+					s.step()
+					s.unwatched(tick)
+				}
 
-	s.pass(time.Minute)
-	s.want("api/a", artifact.Runs, 0)
+				s.unwatched(gap)
+				s.now = s.now.Add(time.Millisecond)
+				s.Write("server/"+string(pathOf("api/a")), contentOf("api/a", "of another machine"))
+				s.pass(time.Second)
+				s.want("api/a", artifact.Pending, 0)
+
+				s.pass(time.Minute)
+				s.want("api/a", artifact.Runs, 1)
+				s.wantLost()
+			})
+		}
+	}
+}
+
+func TestOnlyASaveOnAFileServerNeedsAnOffer(t *testing.T) {
+	for offers, s := range []*site{running(t, "2.6.0", "api/a"), onFileServer(t)} {
+		s.save("v2", "api/a")
+		s.pass(2 * time.Minute)
+		s.want("api/a", artifact.Runs, offers)
+		s.wantLost()
+	}
+}
+
+func TestALateWriteIsNoLostSave(t *testing.T) {
+	for _, delay := range []time.Duration{11 * time.Second, 8 * time.Minute} {
+		s := running(t, "2.6.0", "api/a")
+		s.gateway.DelayWrites(s.now.Add(delay))
+		s.save("v2", "api/a")
+		s.save("v1", "api/new_v1")
+		s.pass(delay - tick)
+		s.want("api/a", artifact.Pending, 0)
+		s.wantLost()
+
+		s.pass(time.Minute)
+		s.want("api/a", artifact.Runs, 0)
+		s.want("api/new_v1", artifact.Runs, 0)
+		s.wantLost()
+		if !s.ledger.Speaks() {
+			t.Errorf("after %s, the log counts as silent", delay)
+		}
+	}
 }

@@ -9,8 +9,8 @@ import (
 // This file derives the times of the ledger from the product's timers.
 
 const (
-	// longestStep bounds the wait for the end of a start or of a CAR.
-	longestStep = 5 * time.Minute
+	// longestStep bounds the wait for the end of a start, of a CAR or of a save.
+	longestStep = 10 * time.Minute
 	// margin is added to a timer, because the deployer also works.
 	margin = 3 * time.Second
 	// listTimeOfFile is about twice what one file adds to a poll.
@@ -36,6 +36,6 @@ func (l *Ledger) longestWait() time.Duration {
 	return max(longestStep, 3*(l.pollTime()+l.Timers.Pause))
 }
 
-// saveTime is how long the admin service may take to write a change. A short timer does not shorten it,
+// saveTime is how long the admin service usually takes at most to write a change. A short timer does not shorten it,
 // because the first write of a process still takes up to 8 seconds.
 func (l *Ledger) saveTime() time.Duration { return 2 * max(l.Timers.Write, carbon.StockTimers.Write) }
