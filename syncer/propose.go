@@ -26,6 +26,10 @@ const proposeTimeout = 15 * time.Second
 // and posts the answer. Each batch has a goroutine. Large batches have tokens of
 // their own, so that small ones do not wait for them.
 func (s *Syncer) propose(ctx context.Context, e loop.Propose, marker string) {
+	if len(e.Changes) == 0 {
+		s.proposeImportEnd(ctx, e)
+		return
+	}
 	if s.cfg.Alone != nil && s.cfg.Alone() {
 		s.checkAlone(ctx, e)
 		return
@@ -69,14 +73,25 @@ func (s *Syncer) propose(ctx context.Context, e loop.Propose, marker string) {
 	}
 }
 
+// proposeImportEnd proposes a batch without changes, which needs no check.
+func (s *Syncer) proposeImportEnd(ctx context.Context, e loop.Propose) {
+	res, err := s.proposeBatch(ctx, e, nil)
+	if ctx.Err() == nil {
+		s.inbox.post(loop.Proposed{Batch: e.Batch, Result: res, Err: err})
+	}
+}
+
 func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manifest.BlobRef) (manifest.Result, error) {
 	set := manifest.Changeset{
 		Tree: s.cfg.Tree, Mode: manifest.PerPath,
 		Origin: e.Origin,
-		Time:   s.cfg.Now().UnixNano(), Changes: e.Changes,
+		Time:   s.cfg.Now().UnixNano(), Changes: e.Changes, Import: e.Import,
 	}
 	if set.Message = s.deletionReason(e.Changes); e.Upgrade {
 		set.Message = product.UpgradeMessage
+	}
+	if len(e.Changes) == 0 {
+		set.Message = "the first import is complete"
 	}
 	if s.cfg.Check != nil || s.cfg.Loop.IsLarge(e.Changes) { // only an atomic changeset can span log entries
 		set.Mode = manifest.Atomic // the check may refuse a part of what has passed together

@@ -111,6 +111,15 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 			return nil, err
 		}
 	}
+
+	// An acceptance approves nothing else, because held files of this node may be an older copy of the missing ones.
+	isAccepted, err := s.acceptImport(ctx, req.GetTree(), d)
+	if err != nil {
+		return nil, err
+	}
+	if isAccepted {
+		return &pb.ResolveResponse{Note: "tree " + req.GetTree() + ": the committed part of its first import is accepted"}, nil
+	}
 	return s.decide(ctx, trees, req.GetTree(), d, missing)
 }
 

@@ -33,6 +33,8 @@ type waiter struct {
 	// These belong to the latest fence.
 	settled map[string]*loop.Status // of this node's trees, when their edits were committed or held
 	silent  []cluster.Member        // they have had their time to answer
+	partial []manifest.View         // the trees that have only a part of their first import
+	leftOut []string                // see findLeftOut
 	begunAt manifest.Revision
 	target  atomic.Uint64
 }
@@ -116,6 +118,7 @@ func (w *waiter) prove(asked, ctx context.Context) (*pb.WaitResponse, error) {
 			return nil, w.explain(err)
 		}
 
+		w.leftOut = w.findLeftOut()
 		c := w.ask(ctx, rev)
 		verdict := c.await(asked, ctx)
 		if verdict.Next != proof.End && earlier != nil && ctx.Err() != nil {

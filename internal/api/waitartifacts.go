@@ -59,7 +59,12 @@ func (s subject) has(it artifact.Item) bool {
 	if len(s.paths) > 0 {
 		return history.Within(manifest.Path(it.Path), s.paths)
 	}
-	return s.changed[it.Path] || s.whole && (it.State == artifact.Refused || it.State == artifact.Cached || it.IsOfSave())
+	return s.changed[it.Path] || s.whole && (it.State == artifact.Refused || servesOldVersion(it) || it.IsOfSave())
+}
+
+// servesOldVersion reports whether the gateway has not refused a file, and keeps its earlier version until a person acts.
+func servesOldVersion(it artifact.Item) bool {
+	return it.State == artifact.Cached || it.State == artifact.NeedsRestart
 }
 
 // subjectOf returns the subject of a wait for a revision.
@@ -141,7 +146,7 @@ func (a *memberAnswer) addArtifacts(tree string, said artifact.Summary, s subjec
 			add(it, false)
 		case it.IsOfSave():
 			add(it, s.whole && s.has(it)) // a release of the file has not caused it
-		case it.State == artifact.Cached:
+		case servesOldVersion(it):
 			add(it, s.has(it))
 		case it.NeedsPerson():
 			isHeldEdit := it.Revision == 0 && s.whole // which has its own exit code

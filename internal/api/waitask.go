@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/api/proof"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/members/peers"
@@ -21,6 +22,9 @@ import (
 
 // answerTimeout is how long a silent member has to answer. One that has just started needs some seconds to read its files.
 const answerTimeout = 5 * time.Second
+
+// rejoinTime is how long the leader may take to connect to a member that has returned.
+const rejoinTime = 12 * time.Second
 
 var (
 	// errSilent means that a member does not answer.
@@ -54,8 +58,8 @@ func (s *localService) awake(ctx context.Context, id cluster.NodeID, after time.
 // its heartbeats have them. A member that ends meanwhile may come back, because it is being restarted.
 func (w *waiter) askMember(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
 	isSelf := id == w.cfg.Self
-	usesHeartbeats := !isSelf && w.indirect(id) // hundreds of observers then need no open call each
 	for heard := (time.Time{}); ; heard = time.Now() {
+		usesHeartbeats := w.usesHeartbeats(id)
 		if !isSelf {
 			if err := w.awake(ctx, id, heard); err != nil {
 				return nil, err
@@ -89,6 +93,53 @@ func (w *waiter) askMember(ctx context.Context, id cluster.NodeID, want *pb.Appl
 			return nil, errSilent // it has no daemon, and the next run may end before its gateway has loaded the revision, too
 		}
 	}
+}
+
+// usesHeartbeats reports whether a member's heartbeats stand for its answer, because no call reaches it.
+// Hundreds of observers then need no open call each.
+func (s *localService) usesHeartbeats(id cluster.NodeID) bool {
+	return id != s.cfg.Self && (s.indirect(id) || s.cfg.Peers.OneWay(id) != nil)
+}
+
+// askUnlessCutOff is askMember that returns errSilent for a member that stays cut off from the leader.
+func (w *waiter) askUnlessCutOff(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
+	connected := time.Now()
+	asking, stop := until(ctx, func() bool {
+		if !w.isCutOff(id, want) {
+			connected = time.Now()
+		}
+		return time.Since(connected) > proof.NewsTime+w.cfg.Peers.Links().To(id).Slack()
+	})
+	defer stop()
+
+	states, err := w.askMember(asking, id, want)
+	if err != nil && asking.Err() != nil && ctx.Err() == nil {
+		return nil, errSilent
+	}
+	return states, err
+}
+
+// isCutOff reports whether a member is heard, but cannot get a revision because the leader does not reach it.
+// It is then no different from a member that is cut off in both directions, and leaves the balancer like one.
+func (s *localService) isCutOff(id cluster.NodeID, want *pb.AppliedRequest) bool {
+	h, isAlive := s.cfg.Peers.Last(id)
+	lacksLeader := h.State.GetRaft() && h.State.GetLeader() == "" && h.State.GetRevision() < want.GetRevision()
+	if id == s.cfg.Self || !isAlive || !lacksLeader || s.cfg.Peers.Links().To(id).Congested() {
+		return false
+	}
+
+	_, hasLeader := s.cfg.Log.Leader()
+	hasHadItsTime := time.Since(h.Since) > rejoinTime || s.cfg.Peers.OneWay(id) != nil
+	return hasLeader && hasHadItsTime
+}
+
+// until returns a context that ends when a condition holds. One goroutine asks that condition.
+func until(ctx context.Context, holds func() bool) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	return ctx, periodic.InBackground(ctx, func(ctx context.Context) {
+		defer cancel()
+		_ = await.Poll(ctx, obstacleInterval, holds) // both results end the context
+	})
 }
 
 // isInTransit reports whether a live member's answer would say nothing, because a gateway is being switched to another directory.
@@ -129,14 +180,11 @@ func (w *waiter) appliedHere(ctx context.Context, want *pb.AppliedRequest) (stat
 }
 
 // askApplied calls a member, which answers when it has applied a revision. The call ends when the member
-// falls silent, because the connection to a frozen machine breaks much later.
+// falls silent or cannot be called, because the connection to a frozen machine breaks much later.
 func (s *localService) askApplied(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer periodic.InBackground(ctx, func(ctx context.Context) {
-		defer cancel()
-		_ = await.Poll(ctx, obstacleInterval, func() bool { return !s.cfg.Peers.Alive(id) })
-	})()
+	ctx, stop := until(ctx, func() bool { return !s.cfg.Peers.Alive(id) || s.usesHeartbeats(id) })
+	defer stop()
+
 	conn, err := s.cfg.Dial.Dial(ctx, id)
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", id, err)

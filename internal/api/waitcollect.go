@@ -94,7 +94,7 @@ func (c *collection) start(question func(context.Context) (record func())) {
 func (c *collection) askAgain(a *memberAnswer) {
 	a.err, a.told = errAwaited, nil
 	c.start(func(ctx context.Context) func() {
-		told, err := c.askMember(ctx, a.member.ID, c.want)
+		told, err := c.askUnlessCutOff(ctx, a.member.ID, c.want)
 		isCutShort := ctx.Err() != nil && err != nil && (!errors.Is(err, errSilent) || c.cfg.Peers.Alive(a.member.ID))
 		return func() {
 			if !isCutShort {
@@ -235,11 +235,11 @@ func (c *collection) isOutdated(a *memberAnswer) bool {
 	hasNews := id == c.cfg.Self || h.At.After(a.at)
 	switch {
 	case errors.Is(a.err, errSilent):
-		return isAlive && hasNews && !h.State.GetVisit()
+		return isAlive && hasNews && !h.State.GetVisit() && !c.isCutOff(id, c.want)
 	case a.err != nil:
 		return false
 	case a.told == nil:
-		return c.isInTransit(id, c.want, id != c.cfg.Self && c.indirect(id))
+		return c.isInTransit(id, c.want, c.usesHeartbeats(id))
 	}
 
 	newest := c.treesOf(id)

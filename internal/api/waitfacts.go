@@ -25,7 +25,7 @@ const launchTime = 15 * time.Second
 
 // facts returns all but the outlook.
 func (c *collection) facts(isLast bool) proof.Facts {
-	f := proof.Facts{Now: time.Now(), NeedsAll: c.req.GetAll(), IsLast: isLast}
+	f := proof.Facts{Now: time.Now(), NeedsAll: c.req.GetAll(), LacksFiles: len(c.leftOut) > 0, IsLast: isLast}
 	switch {
 	case c.rollout == nil:
 		f.Rollout = proof.RolloutComplete

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -23,6 +24,7 @@ import (
 func (w *waiter) fence(ctx context.Context, named manifest.Revision) (manifest.Revision, error) {
 	w.settled = map[string]*loop.Status{}
 	w.silent = nil
+	w.partial = nil
 	w.begunAt = w.cfg.Log.Revision()
 	if w.req.GetRolloutOnly() {
 		return named, nil
@@ -33,12 +35,21 @@ func (w *waiter) fence(ctx context.Context, named manifest.Revision) (manifest.R
 
 	w.awaitOthersSaves(ctx)
 	if len(w.command.Paths) > 0 {
-		return w.newestOfPaths(ctx)
+		rev, err := w.newestOfPaths(ctx)
+		w.partial = lists.Filter(w.openImports(), w.mayLackPaths)
+		return rev, err
 	}
 	if err := w.awaitImports(ctx); err != nil {
 		return 0, err
 	}
-	return w.newest(ctx)
+
+	if _, err := w.newest(ctx); err != nil {
+		return 0, err
+	}
+	if err := w.awaitLoggedImports(ctx); err != nil {
+		return 0, err
+	}
+	return w.cfg.Log.Revision(), nil
 }
 
 // newest waits until the edits on this node are committed, and returns the newest revision of the

@@ -12,7 +12,10 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/members/peers"
 	"github.com/gatesync/gatesync/internal/trees"
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 // awaitImports returns when no other member is sending the first import of a tree that matters.
@@ -49,7 +52,10 @@ func (w *waiter) awaitImport(ctx context.Context, m cluster.Member) error {
 
 		leader, _ := w.cfg.Log.Leader()
 		leadsEmptyLog := leader == m.ID && w.cfg.Log.Revision() == 0 // it has confirmed that revision, so it is alive
+		isInLog := slices.ContainsFunc(w.openImports(), func(v manifest.View) bool { return v.Importer == string(m.ID) })
 		switch {
+		case isSilent && isInLog: // awaitLoggedImports reports that
+			return nil
 		case isSilent && w.hasUnfinishedImport(w.treesOf(m.ID)):
 			return fmt.Errorf("%s has not sent its first import, and does not answer: start it, or remove it from the cluster", m.Name)
 		case isSilent && !leadsEmptyLog:
@@ -81,7 +87,8 @@ func (w *waiter) mayImport(h peers.Heard) bool {
 }
 
 // hasUnfinishedImport judges the last report of a member that is down. Most imports are one revision,
-// which may have followed that report. One that went on after the tree's first revision is not known to have ended.
+// which may have followed that report. One that went on after the tree's first revision is not known to have ended,
+// unless the log records imports.
 func (w *waiter) hasUnfinishedImport(states []*pb.TreeState) bool {
 	return slices.ContainsFunc(states, func(t *pb.TreeState) bool {
 		if !t.GetImporting() || !w.concerns(t.GetName()) {
@@ -90,8 +97,67 @@ func (w *waiter) hasUnfinishedImport(states []*pb.TreeState) bool {
 
 		commits, isWhole := w.cfg.Log.Since(t.GetName(), 0)
 		predatesCommit := !isWhole || len(commits) > 0 && uint64(commits[0].Revision) > t.GetApplied()
-		return !predatesCommit
+		isLogged := len(commits) > 0 && w.cfg.Log.Format() >= machine.ImportsFormat
+		return !predatesCommit && !isLogged
 	})
+}
+
+// openImports returns the trees that matter, and of whose first import the log has only a part.
+func (w *waiter) openImports() []manifest.View {
+	return lists.Collect(treeNames(w.cfg.Log, ""), func(name string) (manifest.View, bool) {
+		view, _ := w.cfg.Log.View(name)
+		return view, view.Importer != "" && w.concerns(name)
+	})
+}
+
+// awaitLoggedImports waits while the source of an unfinished import sends the rest, and notes the trees that stay partial.
+func (w *waiter) awaitLoggedImports(ctx context.Context) error {
+	if beginsCommand(w.req) { // it may be the repair
+		return nil
+	}
+
+	isArriving := func(view manifest.View) bool {
+		return w.sourceWorksOn(view) && w.sourceOf(view).GetHeldImport() == 0
+	}
+	hasSettled := func() bool {
+		w.partial = w.openImports()
+		return !slices.ContainsFunc(w.partial, isArriving)
+	}
+	if err := await.Poll(ctx, obstacleInterval, hasSettled); err != nil {
+		return fmt.Errorf("a first import is still being sent: %w", err)
+	}
+	return nil
+}
+
+// sourceOf returns the newest report of the importer about a tree, or nil.
+func (s *localService) sourceOf(view manifest.View) *pb.TreeState {
+	return lists.Named(s.treesOf(cluster.NodeID(view.Importer)), view.Tree)
+}
+
+// sourceWorksOn reports whether the importer of a tree is alive, and may still finish.
+func (s *localService) sourceWorksOn(view manifest.View) bool {
+	source := cluster.NodeID(view.Importer)
+	isAlive := source == s.cfg.Self || s.cfg.Peers.Alive(source)
+	return isAlive && trees.WorksOnImport(s.sourceOf(view), view)
+}
+
+// mayLackPaths reports whether the rest of an import may have files at or below the paths of the command.
+func (w *waiter) mayLackPaths(view manifest.View) bool {
+	return slices.ContainsFunc(w.command.Paths, func(p manifest.Path) bool { return !view.Manifest.Entry(p).IsLeaf() })
+}
+
+// acceptImport ends an import whose source does not work on it, if an operator approves that whole tree. It reports whether it has.
+func (s *localService) acceptImport(ctx context.Context, tree string, d decision) (bool, error) {
+	view, _ := s.cfg.Log.View(tree)
+	if d.verb != loop.Approve || len(d.paths) > 0 || view.Importer == "" || s.sourceWorksOn(view) {
+		return false, nil
+	}
+
+	_, err := s.cfg.Proposals.Propose(ctx, manifest.Changeset{
+		Tree: tree, Origin: manifest.Origin{Kind: manifest.FromAPI}, Time: time.Now().UnixNano(),
+		Message: "a part of the first import was accepted", Import: manifest.ImportAccepted,
+	})
+	return err == nil, err
 }
 
 // otherGateways returns the other members that have files.

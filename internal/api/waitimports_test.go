@@ -34,6 +34,7 @@ func (*youngLog) Members() []cluster.Member {
 
 func (*youngLog) TreesOf(string) *pb.MemberTrees          { return nil }
 func (*youngLog) TakenBack(string) (manifest.Commit, int) { return manifest.Commit{}, 0 }
+func (*youngLog) Format() uint32                          { return machine.ImportsFormat - 1 }
 func (*youngLog) Quorum() bool                            { return true }
 func (*youngLog) Barrier(ctx context.Context) error       { return ctx.Err() }
 func (*youngLog) Oldest() manifest.Revision               { return 1 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gatesync/gatesync/internal/api/proof"
 	"github.com/gatesync/gatesync/internal/base/lists"
@@ -32,6 +33,9 @@ func (c *collection) response(v proof.Verdict) (*pb.WaitResponse, error) {
 	rollout := c.rollout
 	isUnexplained := len(res.GetLate())+len(res.GetHeld()) == 0 && !slices.ContainsFunc(res.GetNodes(), hasReason)
 	awaitsReturn := c.req.GetAll() && len(res.GetDead()) > 0
+	if rollout == nil && isUnexplained && len(c.leftOut) > 0 {
+		return nil, fmt.Errorf("revision %d lacks files:\n  %s", c.rev, strings.Join(c.leftOut, "\n  "))
+	}
 	if rollout == nil && isUnexplained && !awaitsReturn && v.Result != proof.Proven {
 		rollout = fmt.Errorf("the outcome of revision %d is still open: see `gatesync rollout status`", c.rev)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/manifest"
@@ -34,7 +35,7 @@ func (w *waiter) awaitOthersSaves(ctx context.Context) {
 	all := w.cfg.Log.Members()
 	maySave := func(t *pb.TreeState) bool {
 		said := t.GetGateway().GetArtifacts()
-		isAsked := len(all) <= maxAskedForSaves || len(said.GetClaimed()) > 0
+		isAsked := len(all) <= maxAskedForSaves || tellsOfSave(t)
 		return said != nil && said.GetSilent() == "" && w.concerns(t.GetName()) && isAsked
 	}
 	others := lists.Filter(all, func(m cluster.Member) bool {
@@ -45,8 +46,17 @@ func (w *waiter) awaitOthersSaves(ctx context.Context) {
 	}
 
 	names := lists.Filter(treeNames(w.cfg.Log, ""), w.concerns)
-	askMembers(ctx, w.localService, others, flushQuestion(&pb.FlushRequest{Trees: names, OnlySaves: true}, savesTimeout))
+	flush := flushQuestion(&pb.FlushRequest{Trees: names, OnlySaves: true}, savesTimeout)
+	await.All(others, func(m cluster.Member) []memberReply[*pb.FlushResponse] {
+		ctx, stop := until(ctx, func() bool {
+			return w.cfg.Peers.OneWay(m.ID) != nil && !slices.ContainsFunc(w.treesOf(m.ID), tellsOfSave)
+		})
+		defer stop()
+		return askMembers(ctx, w.localService, []cluster.Member{m}, flush)
+	})
 }
+
+func tellsOfSave(t *pb.TreeState) bool { return len(t.GetGateway().GetArtifacts().GetClaimed()) > 0 }
 
 // decideSaves applies an operator's decision to the saves that wait on this node, and returns the number of their files.
 func decideSaves(ctx context.Context, open []*trees.Tree, d decision) (count int) {

@@ -1,10 +1,12 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
@@ -189,9 +191,36 @@ func (r *Report) importHolder(tree string) string {
 	})
 }
 
-// importer returns the name of another member that is still sending the first import of a tree, or "".
+// importer returns the name of another member that has yet to send a part of the first import of a tree, or "".
+// The log knows of an import from its first part on, and the heartbeats before that.
 func (r *Report) importer(tree string) string {
+	if view, _ := r.Log.View(tree); view.Importer != "" && view.Importer != string(r.File.Node) {
+		return r.importerName(view)
+	}
 	return r.memberWithImport(func(t *pb.TreeState) bool { return t.GetName() == tree && t.GetImporting() })
+}
+
+func (r *Report) importerName(view manifest.View) string {
+	member, _ := cluster.Find(r.Members.All(), cluster.NodeID(view.Importer))
+	return cmp.Or(member.Name, "a former member")
+}
+
+// stalledImporter names the node that has committed a part of the first import of a tree and does not work on the rest, or returns "".
+func (r *Report) stalledImporter(tree string) string {
+	view, _ := r.Log.View(tree)
+	source := cluster.NodeID(view.Importer)
+	states := r.Trees.States()
+	if source != r.File.Node {
+		states = nil
+		if h, isAlive := r.Peers.Last(source); isAlive {
+			states = h.State.GetTrees()
+		}
+	}
+
+	if source == "" || trees.WorksOnImport(lists.Named(states, tree), view) {
+		return ""
+	}
+	return r.importerName(view)
 }
 
 // memberWithImport returns the name of another member that reports such a tree, or "". The last report of a member

@@ -112,6 +112,7 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	}
 	for i, t := range s.Trees {
 		s.Trees[i].Standby, s.Trees[i].ImportHeldOn = r.standbyStatus(t.Name), r.importHolder(t.Name)
+		s.Trees[i].ImportStalledOn = r.stalledImporter(t.Name)
 		s.Trees[i].StandbyOnlyOn = r.standbyOnlyOn(t.Name)
 		if m, ok := r.Movers.Of(t.Name); ok {
 			s.Trees[i].Directory = m.State().Directory

@@ -251,6 +251,8 @@ type TreeStatus struct {
 	UnsentWhy     string `json:"unsent_why,omitempty"`
 	// ImportHeldOn names another member that holds the first import of the tree.
 	ImportHeldOn string `json:"import_held_on,omitempty"`
+	// ImportStalledOn names the node that has committed a part of the first import, and is not sending the rest.
+	ImportStalledOn string `json:"import_stalled_on,omitempty"`
 	// Troubles has the first paths on which work cannot go on.
 	Troubles []TroubleStatus `json:"troubles,omitempty"`
 	// KeptOpen has the busy files that a program has had open for writing for a long time.

@@ -94,6 +94,13 @@ func (b *bulk) answer(e Effect) {
 			c.Changes = append(c.Changes, manifest.Committed{Path: ch.Path, Old: old, New: ch.New})
 		}
 		b.view.Manifest = next
+		switch e.Import {
+		case manifest.ImportPart:
+			b.view.Importer = "me"
+		case manifest.ImportEnd:
+			b.view.Importer = ""
+		default:
+		}
 		b.todo = append(b.todo, Proposed{Batch: e.Batch, Result: manifest.Result{Revision: b.view.Revision}},
 			Committed{View: b.view, Commits: []manifest.Commit{c}})
 	}

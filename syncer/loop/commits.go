@@ -15,6 +15,7 @@ func (l *Loop) committed(ev Committed) {
 	first := was.Tree == ""
 	live := !ev.Jump && !first // the commits lead from the last view to this one without a gap
 	l.view = ev.View
+	l.resumeImport()
 	if ev.Jump || len(ev.Commits) > 0 {
 		l.refusals.changed()
 	}

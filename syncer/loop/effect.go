@@ -283,6 +283,8 @@ type Propose struct {
 	// Begun, of a joiner, is saved before anything is proposed (State.Begun).
 	Begun *manifest.Revision
 	AsOf  manifest.Revision // of the view with which the changes were compared
+	// Import is set for a first import that takes several batches. Its end may have no changes.
+	Import manifest.ImportStep
 }
 
 // Fetch asks for blobs that the local store lacks. Answered by Fetched, exactly once

@@ -26,6 +26,8 @@ type firstImport struct {
 	copied bool // the cluster had no revision after the first scan, so the import may still be copied in
 	held   bool // with copied: the check refuses most of the files
 	sends  bool // with copied: this node has proposed files, and does not only receive another's
+
+	logged loggedImport
 }
 
 func newFirstImport(cfg Config, st State) firstImport {

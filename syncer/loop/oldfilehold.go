@@ -77,8 +77,13 @@ func (l *Loop) endInquiry(provenance oldfiles.Provenance) {
 		}
 	}
 
+	l.wakeAfterInquiry()
+}
+
+// wakeAfterInquiry decides again about the edits that no longer wait for the inquiry.
+func (l *Loop) wakeAfterInquiry() {
 	for w := range l.works.each {
-		if w.waits().cause == byInquiry {
+		if w.waits().cause == byInquiry && !l.awaitsInquiry(w) {
 			l.ready.add(w.path)
 		}
 	}
@@ -99,14 +104,15 @@ func (l *Loop) exemptFrom(provenance oldfiles.Provenance) pathSet {
 	return edits
 }
 
-// mayBeRestored delays a difference until the inquiry has judged it.
+// mayBeRestored delays a difference until the inquiry has judged it. It sets no timer, because
+// repeated looks at the waiting paths would starve those for which the inquiry waits.
 func mayBeRestored(f waitFacts) (wait, bool) {
 	w := f.w
 	if !f.awaitsInquiry(w) || f.rulings[w.path] != 0 || f.location.sharedAt(w.path) {
 		return wait{}, false
 	}
 	_, judged := f.provenanceOf(w.path, f.sides(w).disk)
-	return wait{until: f.now.Add(waitingDelay)}, !judged
+	return wait{}, !judged
 }
 
 // isStockFile reports whether an inquiry has found that a file came with the product.

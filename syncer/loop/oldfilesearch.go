@@ -163,7 +163,7 @@ func (l *Loop) mayBeOld(w *work, obs Observation) bool {
 	if l.cfg.History == nil || l.root.joiner() || l.root.takenOver || l.readOnly.closed() {
 		return false
 	}
-	if l.rulings[w.path] != 0 || l.location.sharedAt(w.path) || l.deployed.has(w.path) {
+	if l.rulings[w.path] != 0 || l.location.sharedAt(w.path) || l.deployed.has(w.path) || l.isRestOfImport(w.path) {
 		return false
 	}
 	if note, held := l.notes.get(w.path); held && note.Entry.Same(obs.Entry) {
@@ -244,6 +244,7 @@ func (l *Loop) advanceInquiry() {
 	if writing := len(l.looks.temporary.open) > 0; q.provenance == nil || writing != q.writing {
 		q.writing = writing
 		q.provenance = new(l.judgeFindings())
+		l.wakeAfterInquiry()
 	}
 	var pause time.Duration
 	switch {

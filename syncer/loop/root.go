@@ -39,6 +39,7 @@ func (l *Loop) rootFound(ev RootBack) {
 	if ev.Fresh {
 		l.endInquiry(oldfiles.Edited) // the join decides about all files
 		l.root.replace(ev.Aside)
+		l.firstImport.logged.isSource = false
 		clear(l.deletions.arrivals)
 		l.dropAncestors()
 		l.knownMount()

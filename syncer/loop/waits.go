@@ -105,6 +105,8 @@ type waitRecord struct {
 	gathered time.Time // when its save was found whole
 
 	alone *manifest.Entry // the last proposal that was answered with ErrAlone; counts while proposal.failed is set
+
+	foundAtJoin bool // the join has decided to replace the file, which a later look must not take for an edit
 }
 
 // waits returns a copy of the record.

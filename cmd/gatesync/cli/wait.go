@@ -228,12 +228,14 @@ func newJSONLostEdit(e *pb.LostEdit) jsonLostEdit {
 
 // appliedLine names the nodes that run the revision, apart from those that have its files and a failed hook.
 func appliedLine(res *pb.WaitResponse) string {
-	var well, refusing, caching, losing, failed []string
+	var well, refusing, caching, outdated, losing, failed []string
 	for _, n := range res.GetNodes() {
 		switch {
 		case n.GetState() != pb.NodeOutcome_APPLIED:
 		case client.CachesStore(res, n.GetName()):
 			caching = append(caching, n.GetName())
+		case client.NeedsRestart(res, n.GetName()):
+			outdated = append(outdated, n.GetName())
 		case client.Refuses(res, n.GetName()):
 			refusing = append(refusing, n.GetName())
 		case client.HasLostSave(res, n.GetName()):
@@ -247,6 +249,7 @@ func appliedLine(res *pb.WaitResponse) string {
 	line := fmt.Sprintf("revision %s is applied by %s", text.Count(res.GetRevision()), cmp.Or(strings.Join(well, ", "), "no live member"))
 	line += optional("\nits files are on %s, but the gateway has refused one there", strings.Join(refusing, ", "))
 	line += optional("\nits files are on %s, but the gateway may still accept the users of a changed store", strings.Join(caching, ", "))
+	line += optional("\nits files are on %s, but the gateway needs a restart there", strings.Join(outdated, ", "))
 	line += optional("\nits files are on %s, but the gateway has lost a save there", strings.Join(losing, ", "))
 	return line + optional("\nits files are on %s, but a hook has failed there", strings.Join(failed, ", "))
 }

@@ -90,7 +90,7 @@ func Decide(f Facts) Verdict {
 // resultWith returns the result of a wait that has ended.
 func (v Verdict) resultWith(f Facts) Result {
 	switch {
-	case f.Rollout != RolloutComplete, f.Outlook.IsSuspected, v.has(Late, Blocked, Fails, Needed):
+	case f.Rollout != RolloutComplete, f.LacksFiles, f.Outlook.IsSuspected, v.has(Late, Blocked, Fails, Needed):
 		return Failed
 	case v.has(Holds):
 		return Held

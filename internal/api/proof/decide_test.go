@@ -150,3 +150,13 @@ func TestLessKnowledgeGivesNoSuccess(t *testing.T) {
 		}
 	})
 }
+
+func TestARevisionThatLacksFilesProvesNothing(t *testing.T) {
+	for _, state := range []string{"runs", "has no gateway", "holds"} {
+		f := settled(states()[state])
+		f.LacksFiles = true
+		if got := Decide(f).Result; got != Failed {
+			t.Errorf("a member that %s gives the result %d", state, got)
+		}
+	}
+}

@@ -9,6 +9,8 @@ type Facts struct {
 	Rollout Rollout
 	// NeedsAll is set if the command accepts no offline member.
 	NeedsAll bool
+	// LacksFiles is set if the revision is known to lack files that the command is about, so that running it proves nothing.
+	LacksFiles bool
 	// IsLast is set when the time is over, so that no more facts will come.
 	IsLast bool
 	// Outlook is nil until the facts have been read a second time, after Confirm.

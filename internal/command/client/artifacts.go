@@ -37,7 +37,12 @@ func Remarks(all []Artifact) string {
 
 // Refuses reports whether the gateway of a node has refused a file that the command is about, or may not act on it.
 func Refuses(res *pb.WaitResponse, node string) bool {
-	return failsWith(res, node, artifact.Refused) || CachesStore(res, node)
+	return failsWith(res, node, artifact.Refused) || CachesStore(res, node) || NeedsRestart(res, node)
+}
+
+// NeedsRestart reports whether the gateway of a node loads a file that the command is about only at its next start.
+func NeedsRestart(res *pb.WaitResponse, node string) bool {
+	return failsWith(res, node, artifact.NeedsRestart)
 }
 
 // CachesStore reports whether the gateway of a node may still accept the users of a store that the command is about.

@@ -97,6 +97,9 @@ func nodeStates(res *pb.WaitResponse, tree string) (states []NodeState) {
 		if failsWith(res, is.Name, artifact.Refused) {
 			is.Why = append(is.Why, "the gateway has refused a file")
 		}
+		if NeedsRestart(res, is.Name) {
+			is.Why = append(is.Why, "the gateway needs a restart")
+		}
 		if CachesStore(res, is.Name) {
 			is.Why = append(is.Why, "the gateway may still accept the users of a changed store")
 		}

@@ -194,6 +194,9 @@ const (
 	// paths can never be replicated, such as a FIFO
 	// Remedy: Delete them, or [ignore them](../files.md#ignored-paths).
 	PathsUnsupported Code = "paths-unsupported"
+	// the cluster has only a part of the tree's [first import](held.md#the-first-import), and its source does not send the rest
+	// Remedy: Start that node. If it is gone for good, accept the part with `gatesync approve --tree NAME`.
+	ImportUnfinished Code = "import-unfinished"
 	// the gateway here has refused files, and has [written earlier versions back](wso2.md#write-backs) or renamed them
 	// Remedy: [Correct or revert the file](../wso2-faults.md#when-a-gateway-refuses-a-file). If the gateway was at fault, repair it and run
 	// `gatesync retry`.
@@ -404,6 +407,7 @@ var table = map[Code]Traits{
 	PathsUnreadable:        {Scope: Shared, Label: "cannot replicate"},
 	PathsOpen:              {Scope: Local},
 	TenantPlaceholder:      {Scope: OfCluster},
+	ImportUnfinished:       {Scope: OfCluster},
 	PathsUnsupported:       {Scope: Local},
 	PathsRejected:          {Scope: Local, Label: "files rejected", Alert: "GatesyncRejected"},
 	Conflicts:              {Scope: Local, Rank: Lingers, Alert: "GatesyncConflicts"},

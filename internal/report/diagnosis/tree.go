@@ -40,6 +40,9 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 			Code: TreeBehind, Severity: Warning, Title: "it is " + text.Span(lag(t)) + " behind the cluster", Command: RunDoctor,
 		})
 	}
+	if t.ImportStalledOn != "" {
+		found = append(found, importUnfinished(t))
+	}
 	if t.LacksHooksFor != "" {
 		found = append(found, hooksMissing(t))
 	}
@@ -65,6 +68,15 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 
 func lag(t status.TreeStatus) time.Duration {
 	return time.Duration(t.LagSeconds * float64(time.Second))
+}
+
+func importUnfinished(t status.TreeStatus) Finding {
+	return Finding{
+		Code: ImportUnfinished, Severity: Problem, Title: "it has only a part of its first import from " + t.ImportStalledOn,
+		Detail: "Nodes that join or return are not ready, and `gatesync wait` fails.",
+		Advice: "Start that node with its files, and the import goes on. If they are gone for good, " +
+			"`gatesync approve --tree " + t.Name + "` accepts the part.",
+	}
 }
 
 // TreeFull describes a tree whose disk has less free space than the reserve.

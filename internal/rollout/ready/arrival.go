@@ -79,7 +79,7 @@ func (t Tree) isShortOf(goal manifest.Revision) bool {
 // whyNotArrived says why a tree keeps a node that joins or returns out of the balancer, or returns "".
 func (f Facts) whyNotArrived(t Tree) string {
 	if !f.arrival.done && t.ImportRunsOn != "" {
-		return fmt.Sprintf("lacks a part of its first import, which %s is still sending", t.ImportRunsOn)
+		return fmt.Sprintf("lacks a part of its first import, which %s has yet to send", t.ImportRunsOn)
 	}
 	if f.arrival.done || f.AloneInPair || !t.isShortOf(f.arrival.goal) {
 		return ""

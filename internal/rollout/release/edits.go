@@ -66,6 +66,10 @@ func (g *Gate) untried(ctx context.Context, edits []manifest.Change) (planner.Wa
 
 // Propose implements Log. It waits until the planner admits the edits.
 func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error) {
+	if len(c.Changes) == 0 && c.Import == manifest.ImportEnd { // it changes no gateway
+		return g.Log.Propose(ctx, c)
+	}
+
 	removals := g.removalsOfCorrected(ctx, c.Changes)
 	c.Changes = slices.Concat(g.joinCopies(ctx, g.overtaking(c.Changes)), removals)
 
