@@ -9,7 +9,6 @@ import (
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
 // This file finds the files that a wait is about, and that its revision lacks.
@@ -47,9 +46,7 @@ func (w *waiter) unfitFiles(t *trees.Tree) []string {
 	}
 
 	paths := lists.Filter(settled.Noted[loop.GuardUnfit], func(p manifest.Path) bool {
-		note := settled.Notes[p]
-		isLocalByNature := note.Why == worktree.WhySpecialFile || note.Entry.IsLinkOut(p)
-		return !isLocalByNature && w.command.Covers(p) && !w.predatesCommand(t, p)
+		return w.command.Covers(p) && !settled.Notes[p].Entry.IsLinkOut(p) && !w.isExempt(t, p)
 	})
 	texts := lists.Map(paths[:min(len(paths), maxUnfitNamed)], func(p manifest.Path) string {
 		return fmt.Sprintf("tree %s: %q cannot be replicated (%s): change, delete or ignore it", name, p, settled.Notes[p].Why)
@@ -60,11 +57,8 @@ func (w *waiter) unfitFiles(t *trees.Tree) []string {
 	return texts
 }
 
-// predatesCommand reports whether the wait is only about a command's own changes, and a file is known to be older.
-func (w *waiter) predatesCommand(t *trees.Tree, p manifest.Path) bool {
-	if !w.command.OnlyNew {
-		return false
-	}
+// isExempt reports whether a path is known to be no file, or to be older than a command that waits only for its own changes.
+func (w *waiter) isExempt(t *trees.Tree, p manifest.Path) bool {
 	root, done, err := t.Syncer.Worktree().Root().Borrow()
 	if err != nil {
 		return false
@@ -72,5 +66,9 @@ func (w *waiter) predatesCommand(t *trees.Tree, p manifest.Path) bool {
 	defer done()
 
 	st, err := root.FS.Lstat(p)
-	return err == nil && st.CTime < w.command.Begun
+	if err != nil {
+		return false
+	}
+	isSpecial := st.Kind != manifest.File && st.Kind != manifest.Dir && st.Kind != manifest.Symlink
+	return isSpecial || w.command.OnlyNew && st.CTime < w.command.Begun
 }

@@ -98,7 +98,7 @@ func (t *Tree) lookAt(ctx context.Context, root vfs.FS, at loop.LookAt, big bool
 			obs.Result, obs.Entry, obs.Stamp, obs.Why = loop.Seen, at.Was.Entry, at.Was.Stamp, ""
 		}
 	default:
-		obs.Result, obs.Why = loop.Unfit, WhySpecialFile
+		obs.Result, obs.Why = loop.Unfit, "is a device, a FIFO or a socket"
 	}
 	return obs, false
 }
@@ -151,9 +151,6 @@ func (t *Tree) firstLook(root vfs.FS, at loop.LookAt) (st vfs.Stat, open newFile
 	st, err = root.Lstat(at.Path)
 	return st, open, err
 }
-
-// WhySpecialFile is the reason of a look that finds neither a file, a link nor a directory.
-const WhySpecialFile = "is a device, a FIFO or a socket"
 
 // lookUnfit finds out whether something exists at a path that is too long for a
 // tree. Only listing the directory works for such a path.
