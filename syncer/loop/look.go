@@ -254,6 +254,7 @@ func (l *Loop) looked(ev Looked) {
 		a, _ := l.anc.Get(w.path)
 		_, noted := l.notes.get(w.path)
 		l.looks.temporary.looked(w, obs, isNewAfter(a.Entry, obs.Entry) && !noted, l.now)
+		l.noteSpare(w.path, obs, a.Entry.Absent())
 		l.noteWrite(w, obs)
 		l.noteFinding(w, obs)
 		l.takeObservation(w, obs)
@@ -385,6 +386,10 @@ func (l *Loop) absenceConfirmed(w *work, obs Observation) bool {
 	}
 	if left := w.missingSince.Add(l.settle(w)).Sub(l.now); left > 0 {
 		l.lookLater(w, left)
+		return false
+	}
+	if l.awaitsSpare(w) {
+		l.lookLater(w, l.cfg.Settle)
 		return false
 	}
 	return true

@@ -131,6 +131,7 @@ type Loop struct {
 	content   contentWaits
 	newDirs   newDirs
 	unjudged  unjudged
+	spares    []spare // the newest last
 
 	firstImport firstImport
 	drafts      drafts
