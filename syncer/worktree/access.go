@@ -9,7 +9,6 @@ import (
 
 	"github.com/gatesync/gatesync/internal/host/access"
 	"github.com/gatesync/gatesync/internal/host/vfs"
-	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -93,8 +92,7 @@ func (t *Tree) accountOf(c access.Class, st vfs.Stat, was manifest.Entry, policy
 	return t.accounts.names.Account(c, id, usual)
 }
 
-// withAttributes returns the entry that a look has found, with its accounts, its mask and its touches. A new
-// mtime is a touch only on the same inode, because a restored or copied tree must not be deployed again.
+// withAttributes returns the entry that a look has found, with its accounts, its mask and its touches.
 func (t *Tree) withAttributes(e manifest.Entry, st vfs.Stat, at loop.LookAt) manifest.Entry {
 	if e.Kind != manifest.File && e.Kind != manifest.Dir {
 		return e
@@ -104,9 +102,7 @@ func (t *Tree) withAttributes(e manifest.Entry, st vfs.Stat, at loop.LookAt) man
 	e.Touches = 0
 	if e.SameContent(was.Entry) {
 		e.Touches = was.Entry.Touches
-		touched := was.Stamp.CTime != 0 && st.Ino == was.Stamp.Ino && st.MTime != was.Stamp.MTime
-		touched = touched && !artifact.IsOffer(was.Stamp.MTime, st.MTime) // a node has shown the file to its own gateway again
-		if touched && policy.Supported && policy.Touch != nil && policy.Touch.Match(at.Path, false) {
+		if isTouched(st, was) && policy.Supported && policy.Touch != nil && policy.Touch.Match(at.Path, false) {
 			e.Touches = max(e.Touches+1, 1)
 		}
 	}

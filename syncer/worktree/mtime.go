@@ -3,6 +3,8 @@ package worktree
 import (
 	"time"
 
+	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
@@ -36,4 +38,19 @@ func mtimeOf(step loop.Step, now time.Time) int64 {
 		return min(step.MTime, now.Add(time.Second).UnixNano())
 	}
 	return newMTime(step.New.Entry.MTime, step.Expect.Stamp.MTime, now)
+}
+
+// isTouched reports whether a file with the content of its ancestor has a new time. Tools such as rsync bring that with a new inode.
+func isTouched(st vfs.Stat, was loop.Ancestor) bool {
+	if was.Stamp.CTime == 0 {
+		return false // the earlier time is unknown
+	}
+
+	// A restored or copied tree must not be deployed again, and archives keep only whole seconds.
+	hasTime := func(mtime int64) bool {
+		return st.MTime == mtime || st.Ino != was.Stamp.Ino && st.MTime == mtime-mtime%int64(time.Second)
+	}
+	isOffer := st.Ino == was.Stamp.Ino && artifact.IsOffer(was.Stamp.MTime, st.MTime) // a node has shown the file to its own gateway again
+	isRepeated := hasTime(was.Entry.MTime)                                            // the tool that has made the revision has come to this node too
+	return !hasTime(was.Stamp.MTime) && !isOffer && !isRepeated
 }

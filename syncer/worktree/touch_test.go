@@ -27,3 +27,23 @@ func TestOnlyAUsersTouchIsAnEdit(t *testing.T) {
 		}
 	}
 }
+
+func TestANewTimeIsATouchWhateverToolHasBroughtIt(t *testing.T) {
+	const ofAuthor, here = int64(50_500 * time.Millisecond), int64(70_500 * time.Millisecond)
+	was := loop.Ancestor{Entry: manifest.Entry{MTime: ofAuthor}, Stamp: loop.Stamp{Ino: 1, CTime: 1, MTime: here}}
+
+	for name, c := range map[string]struct {
+		mtime int64
+		want  bool
+	}{
+		"rsync of a later build":          {here + int64(time.Minute), true},
+		"rsync of an earlier build":       {int64(time.Second), true},
+		"the author's rsync on this node": {ofAuthor, false},
+		"a copy with its times":           {here, false},
+		"an archive with whole seconds":   {int64(70 * time.Second), false},
+	} {
+		if got := isTouched(vfs.Stat{Ino: 2, MTime: c.mtime}, was); got != c.want {
+			t.Errorf("%s is a touch: %t", name, got)
+		}
+	}
+}
