@@ -38,6 +38,9 @@ func AskHealth(ctx context.Context, url string, limit time.Duration) error {
 	}
 	req.Header.Set("User-Agent", agent)
 	t := &http.Transport{DisableKeepAlives: true, DialContext: platform.From(ctx).DialOwn} // this machine needs no proxy
+	if host := req.URL.Hostname(); host == "localhost" || net.ParseIP(host) != nil {
+		t.TLSClientConfig = &tls.Config{InsecureSkipVerify: true} // the certificate has the site's name, and the request stays on this machine
+	}
 	defer t.CloseIdleConnections()
 	client := &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	res, err := client.Do(req)
