@@ -213,7 +213,11 @@ func (s *Syncer) surveyIn(
 ) error {
 	paths := make([]manifest.Path, 0, anc.Len())
 	unread := map[manifest.Path]error{} // directories that cannot be listed
-	lister := worktree.Lister{Ignore: s.cfg.Ignore}
+	ignore := s.cfg.Ignore
+	if rehash { // nothing that the daemon remembers is trusted
+		ignore = s.tree.IgnoreByContent()
+	}
+	lister := worktree.Lister{Ignore: ignore}
 	lister.List = func(dir manifest.Path) ([]vfs.Entry, error) { return listKinds(ctx, root, dir, unread) }
 	lister.Visit = func(p manifest.Path, _ vfs.Stat, _ loop.Ancestor) error {
 		paths = append(paths, p)
@@ -234,7 +238,7 @@ func (s *Syncer) surveyIn(
 		}
 	}
 	tell := func(v surveyedPath) error {
-		if s.cfg.Ignore.Match(v.path, v.obs.Entry.IsDir() || v.node.Entry.IsDir()) {
+		if ignore.Match(v.path, v.obs.Entry.IsDir() || v.node.Entry.IsDir()) {
 			return nil
 		}
 		return fn(v)

@@ -75,6 +75,14 @@ func (sc *scanner) request(dir manifest.Path) (ticket uint64) {
 	return ticket
 }
 
+// scanLater implements worktree.Hooks.ScanLater. A request after the tree has closed does nothing.
+func (s *Syncer) scanLater(dir manifest.Path, after time.Duration) {
+	time.AfterFunc(after, func() {
+		s.scanner.request(dir)
+		s.inbox.hint(dir)
+	})
+}
+
 // wait waits for the end of a requested complete scan, and returns its error.
 func (sc *scanner) wait(ctx context.Context, ticket uint64) error {
 	for {

@@ -90,7 +90,7 @@ func Open(cfg Config) (*Syncer, error) {
 	}
 	s.mounts, cfg.Superseded = newMountDetector(s), s.superseded
 	tree, opened, err := worktree.Open(cfg.Config, worktree.Hooks{
-		Shared: s.onMount, MayWrite: s.mayWrite, Placing: s.echoes.expect,
+		Shared: s.onMount, MayWrite: s.mayWrite, Placing: s.echoes.expect, ScanLater: s.scanLater,
 		Unseen:   func(p manifest.Path) { s.inbox.hint(p) },
 		RootLost: func(why string) { s.inbox.post(loop.RootLost{Why: why}) },
 	})

@@ -187,6 +187,7 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 				w.s.renamed.leave(ev.path)
 			}
 		case ev.op.Has(fsnotify.Create):
+			w.s.tree.NoteCreated(ev.path)
 			var file worktree.Staged
 			if isDir, file = n.lstat(ev.path); isDir {
 				n.drop(ev.path) // the watch may belong to an earlier directory of this name
@@ -199,6 +200,7 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 			w.s.ignoredChanged(ev.path)
 			continue
 		}
+		w.s.tree.ReviewFolderOf(ev.path)
 		if isDir { // all entries that exist below it now or in the ancestor
 			w.s.scanner.request(ev.path)
 			dirs = append(dirs, ev.path)

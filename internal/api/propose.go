@@ -102,6 +102,9 @@ func (p *proposal) receive(ctx context.Context) error {
 	for i := range p.unsent {
 		return invalid("%s: it has neither content nor a digest", p.changes[i].Path)
 	}
+	if err := p.refuseUnpacked(); err != nil {
+		return err
+	}
 	return p.haveContent(ctx)
 }
 
@@ -143,7 +146,7 @@ func (p *proposal) takeChanges(m *pb.ProposalChanges) error {
 		if err != nil {
 			return err
 		}
-		if entry, err = p.tree.Syncer.Worktree().Fit(path, entry); err != nil {
+		if entry, err = p.tree.Syncer.Worktree().FitOverUnpacked(path, entry); err != nil {
 			return invalid("%v", err)
 		}
 		p.changes = append(p.changes, manifest.Change{Path: path, Expect: manifest.Revision(c.GetExpect()), New: entry})

@@ -26,6 +26,8 @@ type bulk struct {
 	todo []Event
 
 	verdicts map[manifest.Path]*artifact.Verdict // of the looks
+	slow     manifest.Digest                     // content whose fetch gets no answer
+	unpacked manifest.Path                       // the folder that the gateway has made of a WAR
 	missing  pathSet                             // like gone, for many single files
 
 	applied      []manifest.Path // in the order of the steps
@@ -57,6 +59,7 @@ func (b *bulk) answer(e Effect) {
 		ev := Looked{}
 		for _, at := range e.Paths {
 			obs := b.look(at.Path)
+			obs.Ignored = b.unpacked != "" && topOf(at.Path) == b.unpacked
 			obs.Verdict = b.verdicts[at.Path]
 			ev.Observations = append(ev.Observations, obs)
 		}
@@ -64,7 +67,9 @@ func (b *bulk) answer(e Effect) {
 	case Fetch:
 		ev := Fetched{}
 		for _, ref := range e.Blobs {
-			ev.Have = append(ev.Have, ref.Digest)
+			if ref.Digest != b.slow {
+				ev.Have = append(ev.Have, ref.Digest)
+			}
 		}
 		b.todo = append(b.todo, ev)
 	case Apply:

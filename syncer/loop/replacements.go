@@ -241,7 +241,7 @@ func (q *stepQueue) keepOldFiles(committed *manifest.Manifest) {
 		}
 	}
 	for p, rm := range r.removals {
-		waits := q.lacks(rm.successor, committed) || incomplete[rm.change]
+		waits := (q.lacks(rm.successor, committed) || incomplete[rm.change]) && !q.isAwaitedWAR(p)
 		if waits && q.small.has(p) && !q.works.byPath[p].step.Ordered {
 			q.keep(p)
 			if r.newNames.has(rm.successor) {

@@ -23,6 +23,7 @@ type stepQueue struct {
 	deferred pathSet         // staged links whose targets are still to come, and the removals of their old targets
 	kept     pathSet         // staged removals, moves and links that wait for the other files of their change
 	leaving  pathSet         // directories to be deleted or replaced once they are empty
+	unpacked pathSet         // folders of deleted WARs that the gateway has yet to remove, and for which files wait
 
 	replacements replacements
 }
@@ -30,7 +31,7 @@ type stepQueue struct {
 func newStepQueue(works *workMap, bigFile int64) stepQueue {
 	return stepQueue{
 		works: works, bigFile: bigFile, replacements: replacements{works: works, removals: map[manifest.Path]*removal{}, newNames: pathSet{}},
-		small: pathSet{}, big: pathSet{}, kept: pathSet{}, deferred: pathSet{}, leaving: pathSet{},
+		small: pathSet{}, big: pathSet{}, kept: pathSet{}, deferred: pathSet{}, leaving: pathSet{}, unpacked: pathSet{},
 	}
 }
 

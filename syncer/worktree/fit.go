@@ -29,10 +29,19 @@ const (
 // ignored paths. Mode 0 means the usual mode. If the tree cannot take the entry,
 // or a deleted path is ignored, the error is an *UnfitError.
 func (t *Tree) Fit(p manifest.Path, e manifest.Entry) (manifest.Entry, error) {
+	return t.fit(t.cfg.Ignore, p, e)
+}
+
+// FitOverUnpacked is Fit that also accepts a path in the folder of a WAR, because the same change may delete that WAR.
+func (t *Tree) FitOverUnpacked(p manifest.Path, e manifest.Entry) (manifest.Entry, error) {
+	return t.fit(t.cfg.Ignore.Unpacked(nil), p, e)
+}
+
+func (t *Tree) fit(ignore *manifest.Ignore, p manifest.Path, e manifest.Entry) (manifest.Entry, error) {
 	unfit := func(why string) (manifest.Entry, error) {
 		return manifest.Entry{}, &UnfitError{Tree: t.cfg.Tree, Path: p, Why: why}
 	}
-	if t.Ignores(p, e.IsDir()) {
+	if ignore.Match(p, e.IsDir()) {
 		return unfit("is ignored here (see the tree's preset and ignore globs)")
 	}
 	owner, group := e.Accounts()

@@ -39,7 +39,8 @@ func PreviewTarget(cfg Config, fresh bool) (*Target, error) {
 	if target.missing = cfg.OpenRoot == nil; target.missing {
 		return target, nil
 	}
-	t.cfg.Ignore = cfg.Ignore.Unpacked(newUnpackedDirs(t.root, t.cfg.Now).has)
+	t.unpacked = newUnpackedDirs(t.root, t.cfg.Now)
+	t.cfg.Ignore = cfg.Ignore.Unpacked(t.unpacked.has)
 	t.root.labels = labelPolicy{allowed: cfg.Unmarked, records: recordsPath}
 	t.root.markerName, t.root.place = known.marker, known.place
 	t.root.hadFiles = func() bool { return known.state.Ancestors.Len() > 0 }

@@ -144,6 +144,8 @@ type Hooks struct {
 	MayWrite func() error
 	// Unseen reports a path that a step has found and no look has seen.
 	Unseen func(manifest.Path)
+	// ScanLater asks for a scan of a directory after some time. It may be nil.
+	ScanLater func(dir manifest.Path, after time.Duration)
 	// Placing reports a file before a step moves it into the tree, if every later write is sure
 	// to change its mtime.
 	Placing func(manifest.Path, Staged)
@@ -182,6 +184,7 @@ type Tree struct {
 	quarantine *quarantine
 	rests      *quietTracker
 	unclaimed  *quietTracker // files that another node may yet claim as a write-back; nil in a preview
+	unpacked   *unpackedDirs
 	early      earlyFiles
 	accounts   accounts
 
@@ -227,7 +230,9 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	t.root = newRootKeeper(t.openRoot, Marker{
 		Format: markerFormat, Cluster: cfg.ClusterID, Tree: cfg.TreeID, Generation: cfg.Generation,
 	}, t.logger)
-	t.cfg.Ignore = cfg.Ignore.Unpacked(newUnpackedDirs(t.root, t.cfg.Now).has)
+	t.unpacked = newUnpackedDirs(t.root, t.cfg.Now)
+	t.unpacked.review = hooks.ScanLater
+	t.cfg.Ignore = cfg.Ignore.Unpacked(t.unpacked.has)
 	t.root.since = cfg.Since
 	home := product.Of(cfg.Reinstalls.MainPreset, cfg.Reinstalls.MainPath)
 	t.root.install = installWatch{Reinstalls: cfg.Reinstalls, dir: home, now: cfg.Now}

@@ -11,7 +11,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-func TestOnlyATrackerKeepsAFolderAfterItsWAR(t *testing.T) {
+func TestAFolderIsTomcatsOnlyBrieflyAfterItsWARAndItsTracker(t *testing.T) {
 	dir, now := t.TempDir(), time.Now()
 	check := func(err error) {
 		t.Helper()
@@ -26,24 +26,39 @@ func TestOnlyATrackerKeepsAFolderAfterItsWAR(t *testing.T) {
 	check(err)
 	t.Cleanup(func() { check(target.Close()) })
 
-	signs := []string{"ROOT.war", "shop.war", "shop/META-INF/war-tracker"}
-	check(errors.Join(os.Mkdir(dir+"/ROOT", 0o755), os.MkdirAll(dir+"/shop/META-INF", 0o755)))
-	for _, sign := range signs {
-		check(os.WriteFile(filepath.Join(dir, sign), nil, 0o644))
-	}
-	unpacked := newUnpackedDirs(target.tree.root, func() time.Time { return now })
-	if !unpacked.has("ROOT") || !unpacked.has("shop") {
-		t.Fatal("a folder beside a WAR is replicated")
+	tree := target.tree
+	tree.unpacked.now = func() time.Time { return now }
+	var reviewed []manifest.Path
+	tree.unpacked.review = func(dir manifest.Path, _ time.Duration) { reviewed = append(reviewed, dir) }
+
+	check(os.Mkdir(dir+"/new", 0o755))
+	for _, name := range []string{"emptied", "moved", "remade", "retired"} {
+		check(os.MkdirAll(filepath.Join(dir, name, "META-INF"), 0o755))
+		signs := manifest.UnpackedSigns(manifest.Path(name))
+		war, tracker := filepath.Join(dir, string(signs[0])), filepath.Join(dir, string(signs[1]))
+		check(errors.Join(os.WriteFile(war, nil, 0o644), os.WriteFile(tracker, nil, 0o644)))
+		if !tree.unpacked.has(manifest.Path(name)) {
+			t.Fatal("a folder beside a WAR is replicated")
+		}
+
+		check(os.Remove(war))
+		if name != "retired" {
+			check(os.Remove(tracker))
+		}
 	}
 
-	for _, sign := range signs {
-		check(os.Remove(filepath.Join(dir, sign)))
+	check(errors.Join(os.RemoveAll(dir+"/moved"), os.Rename(dir+"/new", dir+"/moved")))
+	check(errors.Join(os.RemoveAll(dir+"/remade"), os.Mkdir(dir+"/remade", 0o755)))
+	tree.NoteCreated("remade")
+	if tree.unpacked.has("moved") || tree.unpacked.has("remade") {
+		t.Error("a new folder is judged by the one that had its name")
 	}
-	if !unpacked.has("ROOT") {
-		t.Error("a folder is replicated while Tomcat may still be unpacking it")
+	if !tree.unpacked.has("emptied") || tree.unpacked.hasSign("emptied") || len(reviewed) != 1 {
+		t.Errorf("a folder is replicated while Tomcat may still be removing it, or is not reviewed later: %v", reviewed)
 	}
+
 	now = now.Add(unpackTime)
-	if unpacked.has("ROOT") || !unpacked.has("shop") {
+	if tree.unpacked.has("emptied") || !tree.unpacked.has("retired") {
 		t.Error("the operator's folder stays on its node, or Tomcat's does not")
 	}
 }

@@ -1,0 +1,30 @@
+package api
+
+import (
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// refuseUnpacked fails for a change in a folder that each gateway unpacks from a WAR, unless the proposal deletes that WAR.
+func (p *proposal) refuseUnpacked() error {
+	view, known := p.of.cfg.Log.View(p.header.GetTree())
+	if !known {
+		return nil
+	}
+	deletions := lists.Filter(p.changes, func(c manifest.Change) bool { return c.New.Absent() })
+	deleted := lists.SetOf(deletions, func(c manifest.Change) manifest.Path { return c.Path })
+
+	for _, c := range p.changes {
+		folder, _, _ := strings.Cut(string(c.Path), "/")
+		war := manifest.UnpackedSigns(manifest.Path(folder))[0]
+		keepsWAR := !view.Manifest.Entry(war).Absent() && !deleted[war]
+		if keepsWAR && p.tree.Syncer.Worktree().Ignores(c.Path, c.New.IsDir()) {
+			return invalid("%s is ignored here, because it belongs to %s: to replace that WAR by a folder, add --remove %s",
+				text.Path(string(c.Path)), text.Path(string(war)), text.Quote(string(war)))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package loop
+
+import (
+	"strings"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// An application can change from a WAR to a folder. Each gateway removes the folder that it has unpacked at its own next poll,
+// so the cluster's files may arrive while that folder is still there. They wait for it to go.
+// Otherwise the gateway would remove them with it, and the node would propose that deletion.
+
+// topOf returns the first name of a path.
+func topOf(p manifest.Path) manifest.Path {
+	top, _, _ := strings.Cut(string(p), "/")
+	return manifest.Path(top)
+}
+
+// mayMeetUnpacked reports whether an entry of the log lies in a folder that the gateway may have unpacked from a WAR that is deleted.
+func (l *Loop) mayMeetUnpacked(p manifest.Path, e manifest.Entry) bool {
+	if !ignores(l.cfg.Ignore.Unpacked(func(manifest.Path) bool { return true }), p, e) {
+		return false
+	}
+
+	war := manifest.UnpackedSigns(topOf(p))[0]
+	_, isHeld := l.notes.get(war)
+	return l.view.Manifest.Entry(war).Absent() && !isHeld && !l.cfg.Ignore.Match(war, false)
+}
+
+// awaitsUnpacked reports whether a new entry of the log waits for such a folder to go, or for the look that shows whether it is there.
+func (l *Loop) awaitsUnpacked(w *work, s sides) bool {
+	folder := topOf(w.path)
+	isNew := s.ancestor.Revision != s.committed.Revision && !w.own(s.ancestor, s.committed) || l.steps.unpacked.has(folder)
+	switch {
+	case !isNew || !l.mayMeetUnpacked(w.path, s.committed.Entry):
+		return false
+	case !w.seen():
+		l.lookNow(w)
+		return true
+	case !w.obs.Ignored:
+		l.steps.unpacked.drop(folder)
+		return false
+	}
+
+	l.awaitFolder(folder, w.path)
+	if !s.ancestor.Entry.Absent() {
+		l.agree(w, Ancestor{}, false)
+	}
+	w.obs = &unseen
+	w.trouble.why = "waits until the gateway has removed the folder that it has unpacked from a WAR"
+	l.wait(w)
+	return true
+}
+
+// awaitFolder makes the other entries of a folder wait too. The log may have some from a time before the WAR, which the disk has lost.
+func (l *Loop) awaitFolder(folder, waiting manifest.Path) {
+	if l.steps.unpacked.has(folder) {
+		return
+	}
+
+	l.steps.unpacked.add(folder)
+	hintOther := func(p manifest.Path, _ Ancestor) bool {
+		if p != waiting {
+			l.hint(p)
+		}
+		return true
+	}
+	hintOther(folder, Ancestor{})
+	l.anc.Under(folder, hintOther)
+}
+
+// isAwaitedWAR reports whether files wait for the removal of a WAR. So that must not wait for them.
+func (q *stepQueue) isAwaitedWAR(p manifest.Path) bool {
+	folder, isWAR := strings.CutSuffix(string(p), ".war")
+	return isWAR && q.unpacked.has(manifest.Path(folder))
+}
+
+// awaitsCode reports whether the web.xml of a folder waits for the folder's other files, because Tomcat reloads the application for it.
+// It does not wait for a file that itself waits for other steps.
+func (l *Loop) awaitsCode(w *work, s sides) bool {
+	folder := topOf(w.path)
+	if w.path != folder.Join("WEB-INF/web.xml") || w.news.pending == 0 || !l.mayMeetUnpacked(w.path, s.committed.Entry) {
+		return false
+	}
+
+	isComing := func(other *work) bool {
+		isQueued := other.state == waiting || other.state == staged && !l.steps.big.has(other.path)
+		isDue := other != w && other.news.pending != 0 && other.news.pending <= s.committed.Revision
+		return isDue && !isQueued && !other.stuck() && l.view.Manifest.Entry(other.path).Kind == manifest.File
+	}
+	if !l.works.anyUnder(folder, isComing) {
+		return false
+	}
+	l.wait(w)
+	return true
+}
