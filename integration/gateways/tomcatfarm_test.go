@@ -19,15 +19,20 @@ import (
 
 // This file runs two real Tomcats beside two nodes that `gatesync up --gateway tomcat` has set up.
 
-const tomcatHome = "/usr/share/tomcat10"
+const (
+	tomcatHome   = "/usr/share/tomcat10"
+	stockLogging = tomcatHome + "/etc/logging.properties"
+)
 
 // tomcatSetUp says how both Tomcats differ from one that has a daily log in English, and looks for changes each second.
 type tomcatSetUp struct {
-	language string
-	log      string            // "console" or "none" in place of the daily file
-	host     string            // further attributes of the Host
-	files    map[string]string // further files below the base
-	isLinked bool              // webapps is a link to another place
+	language  string
+	log       string            // "console" or "none" in place of the daily file
+	host      string            // further attributes of the Host
+	connector string            // a further element of the Service
+	otherHost string            // a further element of the Engine
+	files     map[string]string // further files below the base
+	isLinked  bool              // webapps is a link to another place
 }
 
 // webApp is an application that answers "version N." at /NAME/version.txt.
@@ -71,12 +76,14 @@ type tomcatMachine struct {
 	*node
 	tomcat    *process
 	base, url string
+	ajp       string // the address that ${ajp.port} stands for
 }
 
 // startTomcats returns when both serve some applications. The health URL is that of a further one.
 func startTomcats(t *testing.T, setUp tomcatSetUp, apps ...webApp) *tomcatFarm {
 	t.Helper()
 	needs(t, "tomcat10-common", tomcatHome+"/bin/bootstrap.jar")
+	needs(t, "tomcat10", stockLogging)
 	javac := needs(t, "default-jdk-headless", "javac")
 	dir, err := os.MkdirTemp("", "gs-")
 	if err != nil {
@@ -119,13 +126,14 @@ func (f *tomcatFarm) write(path, content string) {
 func (f *tomcatFarm) install(name string, setUp tomcatSetUp, apps []webApp) *tomcatMachine {
 	f.t.Helper()
 	base, port := filepath.Join(f.dir, name, "tomcat"), daemontest.FreePort(f.t)
+	ajpPort := daemontest.FreePort(f.t)
 	m := &tomcatMachine{base: base, url: "http://" + loopback(port)}
 	m.node = &node{
 		t: f.t, name: name, data: filepath.Join(f.dir, name, "data"), tree: filepath.Join(base, "webapps"),
 		addr: daemontest.FreeAddr(f.t), http: daemontest.FreeAddr(f.t),
 	}
 
-	for file, content := range setUp.filesOfBase(port) {
+	for file, content := range setUp.filesOfBase() {
 		f.write(filepath.Join(base, file), content)
 	}
 	if setUp.isLinked {
@@ -140,11 +148,13 @@ func (f *tomcatFarm) install(name string, setUp tomcatSetUp, apps []webApp) *tom
 
 	line := append(jvm(needs(f.t, "default-jre-headless", "java"), base+"/temp"),
 		"-Dcatalina.home="+tomcatHome, "-Dcatalina.base="+base, "-Duser.language="+cmp.Or(setUp.language, "en"), "-Dfile.encoding=UTF-8")
+	m.ajp = loopback(ajpPort)
+	line = append(line, fmt.Sprint("-Dhttp.port=", port), fmt.Sprint("-Dajp.port=", ajpPort))
 	output := filepath.Join(base, "output")
 	switch setUp.log {
 	case "":
 		line = append(line, "-Djava.util.logging.manager=org.apache.juli.ClassLoaderLogManager",
-			"-Djava.util.logging.config.file="+base+"/conf/logging.properties")
+			"-Djava.util.logging.config.file="+stockLogging)
 	case "console":
 		output = filepath.Join(base, "logs", "catalina.out")
 	}
@@ -154,17 +164,17 @@ func (f *tomcatFarm) install(name string, setUp tomcatSetUp, apps []webApp) *tom
 	return m
 }
 
-func (s tomcatSetUp) filesOfBase(port int) map[string]string {
+func (s tomcatSetUp) filesOfBase() map[string]string {
 	files := map[string]string{
-		"conf/server.xml": fmt.Sprintf(`<Server port="-1"><Service name="Catalina"><Connector address="127.0.0.1" port="%d"/>
+		"conf/server.xml": fmt.Sprintf(`<Server port="-1"><Service name="Catalina"><Connector address="127.0.0.1" port="${http.port}"/>%s
 			<Engine name="Catalina" defaultHost="localhost" backgroundProcessorDelay="1">
-			<Host name="localhost" appBase="webapps" deployIgnore="\.gatesync" %s/></Engine></Service></Server>`, port, s.host),
+			<Host name="localhost" appBase="webapps" deployIgnore="\.gatesync" %s/>%s</Engine></Service></Server>`,
+			s.connector, s.host, s.otherHost),
 		"conf/web.xml": `<web-app ` + servletNamespace + `>
 			<servlet><servlet-name>files</servlet-name><servlet-class>org.apache.catalina.servlets.DefaultServlet</servlet-class></servlet>
 			<servlet-mapping><servlet-name>files</servlet-name><url-pattern>/</url-pattern></servlet-mapping></web-app>`,
-		"conf/context.xml": `<Context containerSciFilter="org.apache"><JarScanner scanClassPath="false"/></Context>`,
-		"conf/logging.properties": "handlers = org.apache.juli.AsyncFileHandler, java.util.logging.ConsoleHandler\n" +
-			"org.apache.juli.AsyncFileHandler.directory = ${catalina.base}/logs\norg.apache.juli.AsyncFileHandler.prefix = catalina.\n",
+		"conf/context.xml": `<Context containerSciFilter="org.apache"><JarScanner scanClassPath="false"/>
+			<WatchedResource>WEB-INF/web.xml</WatchedResource></Context>`,
 		"logs/.keep": "", "temp/.keep": "", "work/.keep": "",
 	}
 	maps.Copy(files, s.files)
@@ -195,7 +205,9 @@ func (f *tomcatFarm) setUp(m *tomcatMachine, join ...string) {
 	})
 }
 
-func (f *tomcatFarm) pack(app webApp) string {
+func (f *tomcatFarm) pack(app webApp) string { return string(war(f.t, f.filesOf(app))) }
+
+func (f *tomcatFarm) filesOf(app webApp) map[string]string {
 	listener := "Lifecycle"
 	if app.isFaulty {
 		listener = "Missing"
@@ -204,12 +216,12 @@ func (f *tomcatFarm) pack(app webApp) string {
 		return fmt.Sprintf("<context-param><param-name>%s</param-name><param-value>%d</param-value></context-param>", name, d.Milliseconds())
 	}
 
-	return string(war(f.t, map[string]string{
+	return map[string]string{
 		"WEB-INF/web.xml": `<web-app ` + servletNamespace + ` metadata-complete="true">` + parameter("start", app.start) +
 			parameter("stop", app.stop) + "<listener><listener-class>" + listener + "</listener-class></listener>" + app.descriptor + "</web-app>",
 		"WEB-INF/classes/Lifecycle.class": f.class,
 		"version.txt":                     fmt.Sprintf("version %d.", app.version),
-	}))
+	}
 }
 
 // publish releases an application on gw1, and returns what the command has said, and its exit code.

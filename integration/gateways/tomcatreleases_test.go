@@ -228,28 +228,22 @@ func TestTomcatAndFileTimes(t *testing.T) {
 	}
 }
 
-// By default, Tomcat runs an application whose servlet has failed at its start.
-func TestAWARWithoutItsServletIsNotConfirmed(t *testing.T) {
+// By default, Tomcat runs an application whose servlet has failed at its start, and says so only in the log of its Host.
+func TestAWARWithoutItsServletIsRefused(t *testing.T) {
+	t.Parallel()
 	const servlet = `<servlet><servlet-name>all</servlet-name><servlet-class>Missing</servlet-class>
 		<load-on-startup>1</load-on-startup></servlet>`
-	const strict = `failCtxIfServletStartFails="true"`
-	faulty := webApp{file: "shop.war", version: 2, descriptor: servlet}
+	f := startTomcats(t, tomcatSetUp{}, webApp{file: "shop.war", version: 1})
 
-	t.Run("by default", func(t *testing.T) {
-		t.Parallel()
-		f := startTomcats(t, tomcatSetUp{}, webApp{file: "shop.war", version: 1})
-		if said, _ := f.publish(faulty); !strings.Contains(said, "not confirmed") || !strings.Contains(said, strict) {
-			t.Error("publish does not name the remedy")
-		}
-		if said, code := f.publish(webApp{file: "shop.war", version: 3}); code != 0 || strings.Contains(said, "not confirmed") {
-			t.Error("the correction is not confirmed")
-		}
-	})
-	t.Run("with the remedy", func(t *testing.T) {
-		t.Parallel()
-		f := startTomcats(t, tomcatSetUp{host: strict}, webApp{file: "shop.war", version: 1})
-		if said, code := f.publish(faulty); code != 1 || !strings.Contains(said, "taken back") {
-			t.Error("the release is not taken back")
-		}
-	})
+	stop := f.expectAlwaysServed("/shop", 1)
+	said, code := f.publish(webApp{file: "shop.war", version: 2, descriptor: servlet})
+	if code != 1 || !strings.Contains(said, "taken back") || !strings.Contains(said, "threw load() exception") {
+		t.Error("the release is not taken back")
+	}
+	f.expectConfirmed("wait")
+	stop()
+
+	if said, code := f.publish(webApp{file: "shop.war", version: 3}); code != 0 || strings.Contains(said, "not confirmed") {
+		t.Error("the correction is not confirmed")
+	}
 }

@@ -97,8 +97,10 @@ func RestartAdvice(check []string) string {
 	return ""
 }
 
-// OnlyAsksURL reports whether a hook is `gatesync probe http URL`, which needs no working directory.
-func OnlyAsksURL(hook []string) bool { return isOwnProbe(hook) && hook[2] == "http" }
+// OnlyAsksURL reports whether a hook is `gatesync probe http` or `ajp`, which need no working directory.
+func OnlyAsksURL(hook []string) bool {
+	return isOwnProbe(hook) && (hook[2] == "http" || hook[2] == "ajp")
+}
 
 func isOwnProbe(hook []string) bool {
 	if len(hook) != 4 || hook[1] != "probe" {

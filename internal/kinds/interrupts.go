@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -18,16 +19,22 @@ func Interrupted(preset string, files *manifest.Manifest, changes []manifest.Cha
 	}
 	placeOf := func(p manifest.Path) place { return place{p.Dir(), strings.ToLower(path.Ext(string(p)))} }
 
+	var folders []manifest.Path
+	if gateway, ok := Named(preset).(kind.FolderDeploying); ok {
+		folders = gateway.InterruptedFolders(files, changes)
+	}
+
 	extensions := TraitsOf(preset).Interrupted
 	changes = lists.Filter(changes, func(c manifest.Change) bool { return slices.Contains(extensions, placeOf(c.Path).extension) })
 	added := lists.Filter(changes, func(c manifest.Change) bool { return c.New.IsLeaf() && !files.Entry(c.Path).IsLeaf() })
 	getsFile := lists.SetOf(added, func(c manifest.Change) place { return placeOf(c.Path) })
 
-	return lists.Collect(changes, func(c manifest.Change) (manifest.Path, bool) {
+	replaced := lists.Collect(changes, func(c manifest.Change) (manifest.Path, bool) {
 		old := files.Entry(c.Path)
 		if c.New.Absent() {
 			return c.Path, old.IsLeaf() && getsFile[placeOf(c.Path)]
 		}
 		return c.Path, old.IsLeaf() && !old.Satisfies(c.New)
 	})
+	return lists.AppendNew(replaced, folders...)
 }

@@ -95,3 +95,6 @@ func Advise(ctx context.Context, m system.Machine, t config.Tree) []kind.Advice 
 	}
 	return nil
 }
+
+// ProbeAJP is `gatesync probe ajp`.
+func ProbeAJP(ctx context.Context, address string) error { return tomcat.ProbeAJP(ctx, address) }

@@ -29,6 +29,7 @@ func (a *app) probeCmd() *cobra.Command {
 prints nothing if the test passes.
 
 ` + fileProbesHelp() + `  http URL      the URL answers with a status below 500; any certificate is accepted
+  ajp HOST:PORT the port answers a ping of the protocol AJP
   sites FILE    no site of this node's ` + text.Or(kinds.ReloadingTitles()) + ` with that pid file fails;
                 as a health hook, only the sites that a change has broken count
   pid FILE      the process of a pid file exists`,
@@ -45,6 +46,10 @@ prints nothing if the test passes.
 			ctx, cancel := context.WithTimeout(cmd.Context(), probeTimeout)
 			defer cancel()
 			err = webprobe.HTTP(ctx, target)
+		case "ajp":
+			ctx, cancel := context.WithTimeout(cmd.Context(), probeTimeout)
+			defer cancel()
+			err = kinds.ProbeAJP(ctx, target)
 		default:
 			check := kinds.FileCheckOf(args[0], target)
 			if check == nil {
@@ -74,7 +79,7 @@ func fileProbesHelp() (lines string) {
 
 func probeNames() []string {
 	ofFiles := lists.Map(kinds.Probes(), func(probe kind.Probe) string { return probe.Name })
-	return append(ofFiles, "http", "sites", "pid")
+	return append(ofFiles, "http", "ajp", "sites", "pid")
 }
 
 func (a *app) probeSites(ctx context.Context, pidFile string) error {

@@ -89,7 +89,7 @@ const costOfSilence = ". Without the log, a failed save of API Manager's Publish
 	"What it has written reaches all gateways, and only the rule references=hold keeps back the removal of an endpoint or a policy"
 
 // silentGateways says how to make a gateway confirm its files. now is nil without a daemon.
-func silentGateways(now *status.Status) (found []doctor.Finding) {
+func silentGateways(cfg config.Config, now *status.Status) (found []doctor.Finding) {
 	if now == nil {
 		return nil
 	}
@@ -98,8 +98,12 @@ func silentGateways(now *status.Status) (found []doctor.Finding) {
 			continue
 		}
 		said := t.Release.Artifacts
-		f := treeWarning(config.Tree{Name: t.Name}, "changes are not confirmed, because "+said.Silent+costOfSilence, said.Remedy)
-		f.Severity = doctor.Note
+		f := treeWarning(config.Tree{Name: t.Name}, "changes are not confirmed, because "+said.Silent, said.Remedy)
+		isTomcat := func(own config.Tree) bool { return own.Name == t.Name && own.Preset == kinds.UnpackingWARs().Name() }
+		if !slices.ContainsFunc(cfg.Trees, isTomcat) {
+			f.What += costOfSilence
+			f.Severity = doctor.Note
+		}
 		found = append(found, f)
 	}
 	return found

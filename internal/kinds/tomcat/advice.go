@@ -2,7 +2,9 @@ package tomcat
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,7 +18,7 @@ import (
 
 // Advise names the harmful settings of each Host whose appBase is the tree, and says why a WAR would not be confirmed.
 func (Gateway) Advise(_ context.Context, m system.Machine, t config.Tree) []kind.Advice {
-	tomcat := findInstallation(m, []string{t.Link, t.Path}, "")
+	tomcat := findInstallation(m, []string{t.Link, t.Path}, installation{})
 	advice := append(adviceAbout(t.Path, tomcat.conf.hosts, tomcat.base), adviceAboutNamesakes(t)...)
 	if t.Hooks.HealthAfter == 0 {
 		return advice
@@ -26,17 +28,29 @@ func (Gateway) Advise(_ context.Context, m system.Machine, t config.Tree) []kind
 
 // adviceAboutLog says what is lost if the log tells nothing.
 func (in installation) adviceAboutLog(tree string) []kind.Advice {
-	const remedy = "let Tomcat write logs/catalina.DATE.log at the level INFO, as its stock conf/logging.properties does, " +
-		"and let the daemon read that file"
+	remedy := "let Tomcat write a log file at the level INFO, as its stock conf/logging.properties does, and let the daemon read that file"
+	if in.loopbackURL() == nil && in.conf.unknownPort != "" {
+		remedy = "set that variable in conf/catalina.properties; or " + remedy
+	}
 	silence := in.whyLogIsSilent()
 	if silence == "" {
-		return nil
+		return in.adviceAboutHostLog()
 	}
 
 	if unasked := in.unaskedIn(tree); unasked != "" {
 		return []kind.Advice{{What: unasked + "; and " + silence, Remedy: remedy, Harms: true}}
 	}
 	return []kind.Advice{{What: "gatesync cannot tell why a WAR fails, and notices that later, because " + silence, Remedy: remedy}}
+}
+
+// adviceAboutHostLog reports a log of the Host that exists, and cannot be read.
+func (in installation) adviceAboutHostLog() []kind.Advice {
+	_, _, err := readLog(in.logs.host, reading{}, &parser{isTree: func(string) bool { return true }})
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	what := "a servlet that fails at its start is not noticed, because the log of the Host cannot be read: " + err.Error()
+	return []kind.Advice{{What: what, Remedy: "let the daemon read that file", Harms: true}}
 }
 
 // whyLogIsSilent says why the log would not tell about a deployment, or returns "".
@@ -46,16 +60,17 @@ func (in installation) whyLogIsSilent() string {
 	}
 
 	// Tomcat begins the file of a day with its next line, and a daily job may have compressed the others.
-	if len(system.Glob(filepath.Join(in.base, "logs", "catalina.????-??-??.log?*"))) > 0 {
+	first := in.logs.main[0]
+	if len(system.Glob(filepath.Join(first.dir, first.prefix+"????-??-??"+first.suffix+"?*"))) > 0 {
 		return ""
 	}
 
 	anyHost := parser{isTree: func(string) bool { return true }}
-	events, read, err := readLog(in.base, reading{}, &anyHost)
+	events, read, err := readLog(in.logs.main, reading{}, &anyHost)
 	switch {
 	case err != nil:
 		return "Tomcat's log cannot be read: " + err.Error()
-	case len(events) == 0 && len(system.Glob(filepath.Join(in.base, "logs", "catalina.*"))) == 1:
+	case len(events) == 0 && len(system.Glob(filepath.Join(first.dir, first.prefix+"*"))) <= 1:
 		return read.LogName + " has no line about a deployment that gatesync can read"
 	}
 	return ""
@@ -70,6 +85,9 @@ func (in installation) unaskedIn(tree string) string {
 	entries, _ := os.ReadDir(tree) // another finding reports a tree that cannot be read
 	for _, e := range entries {
 		war := manifest.Path(e.Name())
+		if e.IsDir() && isOwnApplication(tree, war) {
+			return fmt.Sprintf("a release of the folder %q is not confirmed, because only the log tells of a reload", war)
+		}
 		if !isWAR(war) || !e.Type().IsRegular() {
 			continue
 		}
@@ -91,6 +109,13 @@ func (in installation) unaskedIn(tree string) string {
 		}
 	}
 	return ""
+}
+
+// isOwnApplication reports whether a folder is an application that the operator has deployed as such.
+func isOwnApplication(tree string, dir manifest.Path) bool {
+	has := func(p manifest.Path) bool { return system.Exists(filepath.Join(tree, string(p))) }
+	isStock := dir == rootName || slices.Contains(stockPatterns(), stockApp{folder: string(dir)}.pattern())
+	return !isStock && has(dir.Join(webInf)) && !slices.ContainsFunc(manifest.UnpackedSigns(dir), has)
 }
 
 // adviceAbout returns the advice about the hosts that deploy from a tree. Tomcat looks for old versions only while it deploys by itself.

@@ -13,7 +13,7 @@ import (
 
 // This file reads the WARs and the folders of an appBase, and removes a folder that Tomcat has left behind.
 
-// version is one WAR on the disk. The zero value is a missing file.
+// version is one WAR on the disk, or the web.xml of a folder. The zero value is a missing file.
 type version struct {
 	Size   int64  `json:"size"`
 	MTime  int64  `json:"mtime"`
@@ -50,7 +50,7 @@ func trackerOf(dir manifest.Path) manifest.Path { return dir.Join("META-INF/war-
 
 // appBase is what a look has found in the tree.
 type appBase struct {
-	wars    map[manifest.Path]version // those that are replicated
+	wars    map[manifest.Path]version // those that are replicated, and the folders that are applications of their own
 	folders map[manifest.Path]folder
 	hasWAR  map[manifest.Path]bool // by the name of the folder; also for a link, and for a WAR that the tree ignores
 }
@@ -78,6 +78,15 @@ func readAppBase(root vfs.FS, ignore *manifest.Ignore, known func(manifest.Path)
 			if e.Stat.Kind == manifest.File && !ignore.Match(p, false) {
 				b.wars[p] = readVersion(root, p, e.Stat, known(p))
 			}
+		}
+	}
+
+	for dir, found := range b.folders {
+		if b.hasWAR[dir] || found.hasTracker() || isWAR(dir) || ignore.Match(dir, true) {
+			continue
+		}
+		if v, isApplication := readDescriptorOf(root, dir, known(dir)); isApplication {
+			b.wars[dir] = v
 		}
 	}
 	return b, nil

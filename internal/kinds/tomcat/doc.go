@@ -19,6 +19,9 @@
 //   - logs/catalina.DATE.log or logs/catalina.out tells when a deployment begins, fails and ends. Each language has the same methods
 //     and the same values in brackets. No line tells the successful start of a failed context with a descriptor in conf.
 //     (gateways.TestReleasesOnTomcat)
+//   - It reloads a folder when its web.xml gets another time, and not for its code. (gateways.TestAnApplicationAsAFolder)
+//   - Only the log of the Host tells of a servlet that fails at its start. (gateways.TestAWARWithoutItsServletIsRefused)
+//   - A Connector for AJP answers a ping without its secret. (gateways.TestATomcatWithAnotherHostAndAJP)
 //   - With undeployOldVersions it deletes a WAR like shop##1.war when it has a later one and no session of its own.
 //   - Each Connector other than AJP answers HTTP. (guides.TestTomcat)
 //   - Each archive of the product brings bin/bootstrap.jar, by which package product recognizes a new installation.

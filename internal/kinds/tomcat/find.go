@@ -13,8 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/magiconair/properties"
-
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
@@ -32,7 +30,7 @@ func (Gateway) Name() string { return "tomcat" }
 // Traits implements kind.Gateway.
 func (Gateway) Traits() kind.Traits {
 	return kind.Traits{
-		Title: "Tomcat", Archives: []string{"*.war"}, Interrupted: []string{".war"},
+		Title: "Tomcat", Archives: reloadPatterns(), Interrupted: []string{".war"},
 		// For this released kind, the copy in package manifest counts. A new kind needs only this one.
 		Preset: &manifest.KindPreset{Ignores: append(manifest.EditorFiles(), stockPatterns()...), UnpacksWARs: true},
 	}
@@ -54,14 +52,14 @@ type facts struct {
 	endpoints     []kind.Endpoint
 }
 
-// findBase returns the CATALINA_BASE in dir, or the usual one, and the user of its unit.
-func findBase(ctx context.Context, m system.Machine, dir string) (base, user string, err error) {
+// findBase returns the CATALINA_BASE in dir, or the usual one, and its unit.
+func findBase(ctx context.Context, m system.Machine, dir string) (base string, unit system.Unit, err error) {
 	var active, stopped []string
-	users := map[string]string{}
+	units := map[string]system.Unit{}
 	for _, name := range []string{"tomcat11", "tomcat10", "tomcat9", "tomcat"} {
 		u := m.Unit(ctx, name)
 		base := cmp.Or(u.Env["CATALINA_BASE"], u.Env["CATALINA_HOME"])
-		users[system.Resolved(base)] = u.User
+		units[system.Resolved(base)] = u
 		if u.Active {
 			active = append(active, base)
 		} else {
@@ -75,35 +73,27 @@ func findBase(ctx context.Context, m system.Machine, dir string) (base, user str
 	for _, base := range bases {
 		_, err := os.Stat(filepath.Join(base, "conf", "server.xml"))
 		if filepath.IsAbs(base) && (err == nil || errors.Is(err, fs.ErrPermission)) {
-			return base, users[system.Resolved(base)], nil
+			return base, units[system.Resolved(base)], nil
 		}
 	}
 	const hint = "name its CATALINA_BASE, like --gateway tomcat=/opt/tomcat"
 	if dir != "" {
-		return "", "", fmt.Errorf("%s has no conf/server.xml: %s", dir, hint)
+		return "", system.Unit{}, fmt.Errorf("%s has no conf/server.xml: %s", dir, hint)
 	}
-	return "", "", errors.New("no Tomcat was found: install it, or " + hint)
-}
-
-// propertiesOf returns the values of the variables that server.xml may use.
-func propertiesOf(base string) map[string]string {
-	loader := properties.Loader{Encoding: properties.ISO_8859_1, DisableExpansion: true}
-	values := map[string]string{}
-	if file, err := loader.LoadBytes([]byte(system.ContentOf(filepath.Join(base, "conf", "catalina.properties")))); err == nil {
-		values = file.Map()
-	}
-
-	values["catalina.base"] = base
-	return values
+	return "", system.Unit{}, errors.New("no Tomcat was found: install it, or " + hint)
 }
 
 // Find plans for the Tomcat whose CATALINA_BASE is dir, or for the usual one.
 func (Gateway) Find(ctx context.Context, m system.Machine, dir string, o kind.Options) (kind.Plan, error) {
-	base, user, err := findBase(ctx, m, dir)
+	base, unit, err := findBase(ctx, m, dir)
 	if err != nil {
 		return kind.Plan{}, err
 	}
-	file := filepath.Join(base, "conf", "server.xml")
+	started, runs := launchOf(m, base)
+	if !runs {
+		started = plannedLaunch(base, unit)
+	}
+	file := serverXMLOf(base, started)
 	serverXML, err := os.ReadFile(file)
 	assumed := o.DryRun && errors.Is(err, fs.ErrPermission)
 	if assumed {
@@ -112,19 +102,24 @@ func (Gateway) Find(ctx context.Context, m system.Machine, dir string, o kind.Op
 		return kind.Plan{}, err
 	}
 	f := facts{base: base}
-	if f.conf, err = parse(serverXML, propertiesOf(base)); err != nil {
+	if f.conf, err = parse(serverXML, variablesOf(base, started)); err != nil {
 		return kind.Plan{}, fmt.Errorf("%s: %w", file, err)
 	}
 	f.appBase = system.Resolved(system.Absolute(base, f.conf.host.AppBase))
 	if filepath.Dir(f.appBase) == system.Resolved(base) { // base may be a link that an upgrade switches
 		f.appBase = filepath.Join(base, filepath.Base(f.appBase))
 	}
-	f.owner, f.endpoints = cmp.Or(system.OwnerOf(f.appBase), user, system.OwnerOf(base)), kind.Endpoints(ctx, f.conf.urls, o)
+	f.owner, f.endpoints = cmp.Or(system.OwnerOf(f.appBase), unit.User, system.OwnerOf(base)), kind.Endpoints(ctx, f.conf.urls, o)
 	p := plan(f, o)
 	if assumed {
 		p.Note("this user may not read %s, so Tomcat's defaults are shown", file)
 	} else if system.Exists(f.appBase) {
 		p.WarnOfCheck(ProbeWARs(f.appBase))
+		for _, advice := range newInstallation(base, started, f.conf, f.conf.host).adviceAboutLog(f.appBase) {
+			if advice.Harms {
+				p.Warn("%s: %s", advice.What, advice.Remedy)
+			}
+		}
 	}
 	return p, nil
 }
@@ -132,11 +127,15 @@ func (Gateway) Find(ctx context.Context, m system.Machine, dir string, o kind.Op
 func plan(f facts, o kind.Options) kind.Plan {
 	p := kind.Plan{Kind: Gateway{}.Name(), Dir: f.base}
 	file := filepath.Join(f.base, "conf", "server.xml")
+	health := cmp.Or(o.Health, f.conf.ajpHook(o.Program))
+	if health == "" {
+		health = p.HealthHook(f.endpoints, o)
+	}
 	p.Trees = []config.Tree{{
 		Name: "webapps", Path: f.appBase, Preset: p.Kind, Owner: o.Owner(f.owner),
 		Hooks: config.Hooks{
 			Check:  kind.Command(o.Program, "probe", Gateway{}.Probe().Name, config.CopyDir),
-			Health: p.HealthHook(f.endpoints, o), HealthAfter: config.Duration(deployDelay),
+			Health: health, HealthAfter: config.Duration(deployDelay),
 		},
 	}}
 	if strings.EqualFold(f.conf.host.AutoDeploy, "false") {

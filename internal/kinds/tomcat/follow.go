@@ -4,10 +4,8 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/host/vfs"
@@ -29,9 +27,6 @@ const (
 
 // ShortRollout implements kind.Judging.
 func (Gateway) ShortRollout(string) string { return kind.ShortCommands }
-
-// PresentHealth implements kind.Judging.
-func (Gateway) PresentHealth(t config.Tree) string { return t.Hooks.Health }
 
 // Follow returns a follower that asks Tomcat, and reads its log. Settings that give Tomcat no time for a change get none.
 func (Gateway) Follow(t kind.Followed) artifact.Follower {
@@ -80,7 +75,8 @@ type follower struct {
 func (f *follower) Look(facts artifact.Facts) artifact.Report {
 	isFirst := f.memory.WARs == nil
 	isNew := isFirst && !f.load()
-	if age := facts.Now.Sub(f.located).Abs(); age >= settingsInterval || facts.Changed && age >= time.Second {
+	mayHaveNewSettings := facts.Changed || facts.Stopped != f.wasStopped
+	if age := facts.Now.Sub(f.located).Abs(); age >= settingsInterval || mayHaveNewSettings && age >= time.Second {
 		f.locate(facts.Now)
 	}
 
@@ -94,6 +90,7 @@ func (f *follower) Look(facts artifact.Facts) artifact.Report {
 		isReadable = f.scan(facts.Now)
 		if isReadable {
 			f.step(facts, events, isFirst, isNew)
+			f.stepAgain(facts)
 		}
 	}
 	f.save(false)
@@ -101,15 +98,26 @@ func (f *follower) Look(facts artifact.Facts) artifact.Report {
 	r := f.report(facts, !isReadable)
 	if logErr != nil && (f.tomcat.err != nil || f.tomcat.loopbackURL() == nil) {
 		r.Silent = "gatesync can neither ask Tomcat nor read its log: " + logErr.Error()
-		r.Remedy = "let the daemon read conf/server.xml, and catalina.DATE.log or catalina.out in the folder logs beside conf"
+		r.Remedy = "let the daemon read conf/server.xml and Tomcat's log files, and set the variables of its ports in conf/catalina.properties"
 	}
 	return r
+}
+
+// stepAgain takes the lines that Tomcat has written during a step. One of them may take back what that has just confirmed.
+func (f *follower) stepAgain(facts artifact.Facts) {
+	events, _ := f.readLog() // the next look reports the error
+	if len(events) == 0 {
+		return
+	}
+
+	f.scan(facts.Now) // if that fails, the files of the first scan count
+	f.step(facts, events, false, false)
 }
 
 // isBusy reports whether a WAR needs each look.
 func (f *follower) isBusy() bool {
 	for _, app := range f.memory.WARs {
-		if app.State == artifact.Pending || app.Fault != "" {
+		if app.State == artifact.Pending || app.Fault != "" || app.owesReload() {
 			return true
 		}
 	}
@@ -120,14 +128,19 @@ func (f *follower) machine() system.Machine { return system.Machine{Proc: f.tree
 
 // locate finds Tomcat, and reads its settings.
 func (f *follower) locate(now time.Time) {
-	m, paths, earlier := f.machine(), f.tree.Paths, f.memory.Base
+	m, paths, earlier := f.machine(), f.tree.Paths, f.tomcat
+	earlier.base = f.memory.Base
 	found, err := vfs.Pass(f.base, "read", func() (installation, error) { return findInstallation(m, paths, earlier), nil }, nil)
 	if err != nil {
-		found = installation{base: earlier, err: err}
+		found = installation{base: earlier.base, launch: earlier.launch, logs: earlier.logs, err: err}
 	}
 
 	f.tomcat = found
 	f.located = now
+	f.parser.descriptors = ""
+	if found.conf.hasOtherHosts {
+		f.parser.descriptors = found.descriptorDir()
+	}
 	if found.err == nil {
 		f.memory.Base = found.base
 	}
@@ -137,28 +150,27 @@ func (f *follower) locate(now time.Time) {
 func (f *follower) readLog() ([]event, error) {
 	type result struct {
 		events []event
-		next   reading
+		next   readings
 		parser parser
+		err    error
 	}
-	base, from, p := f.tomcat.base, f.memory.reading, f.parser
-	if base == "" {
+	logs, from, p := f.tomcat.logs, f.memory.readings, f.parser
+	if len(logs.main) == 0 {
 		return nil, f.tomcat.err
 	}
 
-	read, err := vfs.Pass(f.base, "read", func() (r result, err error) {
-		r.events, r.next, err = readLog(base, from, &p)
+	read, err := vfs.Pass(f.base, "read", func() (r result, _ error) {
+		r.events, r.next, r.err = readLogs(logs, from, &p)
 		r.parser = p
-		return r, err
+		return r, nil
 	}, nil)
+	if err == nil {
+		f.memory.readings, f.parser, err = read.next, read.parser, read.err
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // Tomcat begins the file of a day only with its next line
 		f.memory.HeardAt = time.Time{}
 	}
-	if err != nil {
-		return nil, err
-	}
-
-	f.memory.reading, f.parser = read.next, read.parser
-	return read.events, nil
+	return read.events, err
 }
 
 // scan reads the tree, and reports whether that was possible.
@@ -189,6 +201,9 @@ func (f *follower) step(facts artifact.Facts, events []event, isFirst, isNew boo
 	now := facts.Now
 	f.memory.noteFiles(now, f.files, isFirst)
 	f.noteRetiredFolders(facts)
+	if err := f.tree.Use(func(root vfs.FS) error { f.noteFolders(facts, root); return nil }); err != nil {
+		f.scanAt = now // the next look reports a tree that cannot be read
+	}
 
 	logTellsStart := len(events) > 0 || now.Sub(f.memory.HeardAt).Abs() < f.Time
 	hasStarted := f.wasStopped && !facts.Stopped
@@ -202,6 +217,7 @@ func (f *follower) step(facts artifact.Facts, events []event, isFirst, isNew boo
 		hasMissedStart := !logTellsStart || app.State == artifact.Unconfirmed && app.MetStop
 		if hasStarted && hasMissedStart && !app.isGone() {
 			app.review(now)
+			app.noteLoad()
 		}
 	}
 
@@ -215,7 +231,7 @@ func (f *follower) step(facts artifact.Facts, events []event, isFirst, isNew boo
 func (f *follower) noteRetiredFolders(facts artifact.Facts) {
 	known := map[manifest.Path]bool{}
 	for p := range f.memory.WARs {
-		known[folderOf(p)] = true
+		known[folderOf(p)] = known[folderOf(p)] || isWAR(p)
 	}
 	for dir := range f.files.folders {
 		if !known[dir] && f.isRetired(dir) {
@@ -243,56 +259,4 @@ func (f *follower) isRetired(dir manifest.Path) bool {
 	tomcat := f.tomcat
 	hasOtherSource, err := vfs.Pass(f.base, "read", func() (bool, error) { return tomcat.hasOtherSource(dir), nil }, nil)
 	return err != nil || !hasOtherSource // a mount that hangs must not confirm a deletion
-}
-
-// report completes that of the applications. isUntold is set if the tree cannot be read.
-func (f *follower) report(facts artifact.Facts, isUntold bool) artifact.Report {
-	r := f.memory.report(f.dir, func(p manifest.Path, app *application) manifest.Revision { return revisionOf(facts.View, p, app) })
-	r.Stopped = facts.Stopped
-	f.runs.Note(r)
-
-	others := othersIn(facts)
-	if isUntold || len(others) > 0 {
-		f.untold = append(f.untold, facts.Now)
-	}
-	f.untold = slices.DeleteFunc(f.untold, func(at time.Time) bool { return facts.Now.Sub(at).Abs() >= f.Time })
-	if len(f.untold) > 0 && (r.Open.IsZero() || f.untold[0].Before(r.Open)) {
-		r.Open = f.untold[0]
-	}
-
-	if len(others) > 0 {
-		f.others = others
-	}
-	r.Items = append(r.Items, f.others...)
-	return r
-}
-
-// othersIn returns the first files other than WARs that the commits of a look have changed.
-func othersIn(facts artifact.Facts) (items []artifact.Item) {
-	const most, why = 9, "Tomcat's log does not tell about this kind of file"
-	for _, c := range slices.Backward(facts.Commits) {
-		for _, ch := range c.Changes {
-			isFile := ch.New.IsLeaf() || ch.Old.Entry.IsLeaf()
-			isFollowed := isWAR(ch.Path) && ch.New.Kind != manifest.Symlink
-			if isFile && !isFollowed && len(items) < most {
-				items = append(items, artifact.Item{Path: string(ch.Path), State: artifact.Unconfirmed, Revision: c.Revision, Why: why})
-			}
-		}
-	}
-	return items
-}
-
-// revisionOf returns the revision that has made a WAR as it is on the disk, or 0.
-func revisionOf(view manifest.View, p manifest.Path, app *application) manifest.Revision {
-	if view.Manifest == nil {
-		return 0
-	}
-
-	switch n, exists := view.Manifest.Get(p); {
-	case !exists && app.isGone():
-		return app.Deletion
-	case exists && n.Entry.Digest.String() == app.Digest:
-		return n.Revision
-	}
-	return 0
 }

@@ -185,7 +185,9 @@ func TestAFolderWithoutATrackerIsNeverRemoved(t *testing.T) {
 	}
 
 	s.remove("shop.war")
-	if r := s.pass(); len(r.Items) > 0 || !system.Exists(s.base+"/webapps/shop/WEB-INF/lib/a.jar") {
+	r := s.pass()
+	isApplication := len(r.Items) == 1 && r.Items[0].Path == "shop/WEB-INF/web.xml" && r.Items[0].State == artifact.Unconfirmed
+	if !isApplication || !system.Exists(s.base+"/webapps/shop/WEB-INF/lib/a.jar") {
 		t.Errorf("the folder is gone, or the report has %v", r.Items)
 	}
 }

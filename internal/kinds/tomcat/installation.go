@@ -27,8 +27,10 @@ func usualBases() []string {
 
 // installation is the Tomcat of a tree.
 type installation struct {
-	base string // its CATALINA_BASE, or "" if that is unknown
-	// err says why its settings are unknown. The other fields are zero then.
+	base   string // its CATALINA_BASE, or "" if that is unknown
+	launch launch
+	logs   logPlaces
+	// err says why its settings are unknown. The further fields are zero then.
 	err  error
 	conf serverConf
 	host virtualHost // whose appBase the tree is
@@ -36,50 +38,77 @@ type installation struct {
 
 var errNoTomcat = errors.New("no conf/server.xml was found that has the tree as an appBase")
 
-// findInstallation returns the Tomcat of a tree that has some paths. earlier is the base that an earlier call has found, or "".
+// findInstallation returns the Tomcat of a tree that has some paths. earlier is what an earlier call has found, or zero.
 // The tree may be the target of a link, or lie outside of the base.
-func findInstallation(m system.Machine, paths []string, earlier string) installation {
+func findInstallation(m system.Machine, paths []string, earlier installation) installation {
 	paths = lists.Filter(paths, filepath.IsAbs)
 	above := lists.Map(paths, filepath.Dir)
-	if found, ok := firstWithTree(slices.Concat(above, []string{earlier}), paths); ok {
+	if found, ok := earlier.firstWithTree(m, slices.Concat(above, []string{earlier.base}), paths); ok {
 		return found
 	}
-	if found, ok := firstWithTree(slices.Concat(runningBases(m), usualBases()), paths); ok {
+	if found, ok := earlier.firstWithTree(m, slices.Concat(runningBases(m), usualBases()), paths); ok {
 		return found
 	}
 
 	// The log may be there without the settings, as in a container that has only these two folders.
 	base, _ := lists.Find(above, func(dir string) bool { return system.Exists(filepath.Join(dir, "logs")) })
-	_, err := readServerConf(base)
-	if base == "" || err == nil {
-		err = errNoTomcat
+	if base == "" {
+		return installation{err: errNoTomcat}
 	}
-	return installation{base: base, err: err}
+	l := earlier.nextLaunch(m, base)
+	_, err := readServerConf(base, l)
+	return installation{base: base, launch: l, logs: logPlacesOf(base, l, "Catalina", "localhost"), err: cmp.Or(err, errNoTomcat)}
 }
 
-func firstWithTree(bases, paths []string) (installation, bool) {
+func (in installation) firstWithTree(m system.Machine, bases, paths []string) (installation, bool) {
 	for _, base := range lists.Filter(bases, filepath.IsAbs) {
-		conf, err := readServerConf(base)
+		if !system.Exists(filepath.Join(base, "conf")) {
+			continue
+		}
+		l := in.nextLaunch(m, base)
+		conf, err := readServerConf(base, l)
 		if err != nil {
 			continue
 		}
 
 		hasTree := func(h virtualHost) bool { return isOneOf(system.Absolute(base, h.AppBase), paths) }
 		if host, ok := lists.Find(slices.Concat([]virtualHost{conf.host}, conf.hosts), hasTree); ok {
-			return installation{base: base, conf: conf, host: host}, true
+			return newInstallation(base, l, conf, host), true
 		}
 	}
 	return installation{}, false
 }
 
-func readServerConf(base string) (serverConf, error) {
-	file := filepath.Join(base, "conf", "server.xml")
+func newInstallation(base string, l launch, conf serverConf, host virtualHost) installation {
+	logs := logPlacesOf(base, l, conf.engine, cmp.Or(host.Name, "localhost"))
+	return installation{base: base, launch: l, logs: logs, conf: conf, host: host}
+}
+
+// nextLaunch returns how the Tomcat of a base is started. While it is stopped, its last process still counts.
+func (in installation) nextLaunch(m system.Machine, base string) launch {
+	if l, runs := launchOf(m, base); runs {
+		return l
+	}
+	if in.base == base && in.launch.wasSeen {
+		return in.launch
+	}
+	return plannedLaunch(base, system.Unit{})
+}
+
+// serverXMLOf returns the path of the main settings.
+func serverXMLOf(base string, l launch) string {
+	named := append([]string{"conf/server.xml"}, system.OptionValues(l.Args, "-config")...)
+	return system.Absolute(base, named[len(named)-1])
+}
+
+func readServerConf(base string, l launch) (serverConf, error) {
+	file := serverXMLOf(base, l)
 	content, err := os.ReadFile(file)
 	if err != nil {
 		return serverConf{}, err
 	}
 
-	conf, err := parse(content, propertiesOf(base))
+	conf, err := parse(content, variablesOf(base, l))
 	if err != nil {
 		return serverConf{}, fmt.Errorf("%s: %w", file, err)
 	}
@@ -195,6 +224,8 @@ func (in installation) whyNotAsked(war manifest.Path, t traits, hasSibling bool)
 	switch {
 	case in.err != nil:
 		return in.err.Error()
+	case in.loopbackURL() == nil && in.conf.unknownPort != "":
+		return "the value of " + in.conf.unknownPort + " in the port of its Connector is unknown"
 	case in.loopbackURL() == nil:
 		return "no Connector answers HTTP on loopback"
 	case contextPathOf(folderOf(war)) == "", t.getsProbe:

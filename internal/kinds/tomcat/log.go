@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
@@ -19,20 +20,23 @@ type verb uint8
 const (
 	undeploys     verb = iota + 1 // Tomcat begins to stop the application
 	begins                        // it begins to deploy the WAR
-	restarts                      // it begins to load the WAR into a context that has a descriptor in conf
+	restarts                      // it begins to load a folder again, or the WAR of a context that has a descriptor in conf
 	reloads                       // the context begins or ends its reload; only the words differ
 	fails                         // the application cannot start
 	complains                     // an error names the context, and neither its method nor its words are known
 	ends                          // the deployment has ended, also after most failures
-	deploysFolder                 // Tomcat takes the WAR's folder for an application of its own
+	deploysFolder                 // it begins to deploy the folder of that name as an application of its own
 	losesServlet                  // a servlet fails at its start, and Tomcat may run the application without it
 )
 
 // event is one such line.
 type event struct {
 	verb verb
-	war  manifest.Path
-	text string // without the time and the logger
+	war  manifest.Path // also stands for the folder with that name
+	text string        // without the time and the logger
+	at   time.Time     // only to compare lines; zero unless the line has Tomcat's own format
+	// mayBeForeign is set if the line names no Host, and may be about another one.
+	mayBeForeign bool
 }
 
 // record is a message of the log.
@@ -66,6 +70,10 @@ func (r record) isInfo() bool {
 type parser struct {
 	isTree func(dir string) bool // tells the appBase from that of another Host
 	source string                // of the next line, in the format of Java's console
+
+	// descriptors is the folder of the Host's context descriptors if other hosts write to the same log, or else "".
+	descriptors string
+	foreign     manifest.Path // what another Host is deploying
 }
 
 // parse reports whether a line tells about a WAR.
@@ -80,7 +88,18 @@ func (p *parser) parse(line string) (event, bool) {
 	}
 	e := p.eventOf(r)
 	e.text = strings.TrimSpace(r.text)
+	e.at = timeOf(line)
 	return e, e.verb != 0 && e.war != ""
+}
+
+// timeOf returns the time of a line in Tomcat's own format, or zero.
+func timeOf(line string) time.Time {
+	const layout = "02-Jan-2006 15:04:05.000"
+	at, err := time.Parse(layout, line[:min(len(line), len(layout))])
+	if err != nil {
+		return time.Time{}
+	}
+	return at
 }
 
 func (p *parser) recordOf(line string) (record, bool) {
@@ -129,7 +148,7 @@ var englishSources = []struct {
 }{
 	{deployWAR, regexp.MustCompile(`^(Deploying|Error deploying|Deployment of) web application archive \[`)},
 	{deployDescriptor, regexp.MustCompile(`^(Deploying|Error deploying|Deployment of) deployment descriptor \[`)},
-	{deployDirectory, regexp.MustCompile(`^Deploying web application directory \[`)},
+	{deployDirectory, regexp.MustCompile(`^(Deploying|Error deploying|Deployment of) web application directory \[`)},
 	{hostUndeploy, regexp.MustCompile(`^Undeploying context \[`)},
 	{hostReload, regexp.MustCompile(`^(Reloading|Error during) context \[`)},
 	{contextReload, regexp.MustCompile(`^(Reloading|Exception starting) Context with name \[`)},
@@ -159,7 +178,7 @@ func (p *parser) eventOf(r record) event {
 		return p.eventOfFile(r, values)
 	case servletStart: // a translation may name the context before the servlet
 		if context, found := lists.Find(values, isContext); found && r.isError() {
-			return event{verb: losesServlet, war: warOf(context)}
+			return p.eventOfContext(losesServlet, context)
 		}
 		return event{}
 	}
@@ -167,35 +186,53 @@ func (p *parser) eventOf(r record) event {
 	if len(values) != 1 || !isContext(values[0]) {
 		return event{}
 	}
-	return event{verb: verbOfContext(r), war: warOf(values[0])}
+	return p.eventOfContext(verbOfContext(r), values[0])
+}
+
+// eventOfContext is for a line that names no Host. Tomcat deploys for one Host at a time.
+func (p *parser) eventOfContext(v verb, context string) event {
+	if warOf(context) == p.foreign {
+		return event{}
+	}
+	return event{verb: v, war: warOf(context), mayBeForeign: p.descriptors != ""}
 }
 
 // eventOfFile reads a line that names a file. Only the end of a deployment also has its duration.
 func (p *parser) eventOfFile(r record, values []string) (e event) {
 	file, hasFile := lists.Find(values, filepath.IsAbs)
-	isOfOtherHost := r.source != deployDescriptor && !p.isTree(filepath.Dir(file))
-	if !hasFile || isOfOtherHost {
+	if !hasFile {
 		return event{}
 	}
 
-	name := filepath.Base(file)
+	name, isOwn := filepath.Base(file), p.isTree(filepath.Dir(file))
 	switch r.source {
 	case deployDirectory:
-		return event{verb: deploysFolder, war: manifest.Path(name + ".war")}
+		name += ".war"
 	case deployDescriptor:
 		name = strings.TrimSuffix(name, ".xml") + ".war"
+		isOwn = p.descriptors == "" || isOneOf(filepath.Dir(file), []string{p.descriptors})
 	}
 
 	e.war = manifest.Path(name)
 	switch {
 	case r.isError():
 		e.verb = fails
+	case len(values) == 1 && r.source == deployDirectory:
+		e.verb = deploysFolder
 	case len(values) == 1:
 		e.verb = begins
 	case slices.ContainsFunc(values, duration.MatchString):
 		e.verb = ends
 	}
-	return e
+
+	p.foreign = ""
+	if isOwn {
+		return e
+	}
+	if e.verb == begins || e.verb == deploysFolder {
+		p.foreign = e.war
+	}
+	return event{}
 }
 
 // verbOfContext reads a line that names only a context. It returns 0 if that does not matter.

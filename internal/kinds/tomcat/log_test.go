@@ -21,6 +21,8 @@ func eventsIn(log string) (events []event) {
 	return events
 }
 
+func stockPlaces(base string) logPlaces { return logPlacesOf(base, launch{}, "Catalina", "localhost") }
+
 func daily(level, source, text string) string {
 	return "03-Jan-2027 10:00:00.100 " + level + " [Catalina-utility-1] org.apache.catalina." + source + " " + text
 }
@@ -113,7 +115,7 @@ func TestTheNewestDailyLogGoesBeforeTheConsole(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(base, "logs"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if log, err := logIn(base); err == nil {
+	if log, err := logIn(stockPlaces(base).main); err == nil {
 		t.Errorf("without a log it finds %s", log.Path)
 	}
 
@@ -121,7 +123,7 @@ func TestTheNewestDailyLogGoesBeforeTheConsole(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(base, "logs", name), nil, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if log, err := logIn(base); err != nil || filepath.Base(log.Path) != name {
+		if log, err := logIn(stockPlaces(base).main); err != nil || filepath.Base(log.Path) != name {
 			t.Errorf("it finds %q instead of %s: %v", log.Path, name, err)
 		}
 	}
@@ -134,14 +136,14 @@ func TestTheConsoleDoesNotRepeatACompressedLog(t *testing.T) {
 	write(t, base+"/logs/catalina.2027-01-02.log", line)
 	p := parser{isTree: func(string) bool { return true }}
 
-	events, read, err := readLog(base, reading{}, &p)
+	events, read, err := readLog(stockPlaces(base).main, reading{}, &p)
 	if len(events) != 1 || err != nil {
 		t.Fatalf("got %v, %v", events, err)
 	}
 	if err := os.Remove(base + "/logs/catalina.2027-01-02.log"); err != nil {
 		t.Fatal(err)
 	}
-	if events, _, err = readLog(base, read, &p); len(events) != 0 || err != nil {
+	if events, _, err = readLog(stockPlaces(base).main, read, &p); len(events) != 0 || err != nil {
 		t.Errorf("got %v, %v", events, err)
 	}
 }

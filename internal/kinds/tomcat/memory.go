@@ -12,7 +12,7 @@ import (
 // memory is what the next follower of the tree needs.
 type memory struct {
 	applications
-	reading
+	readings
 	Base string `json:"base,omitempty"` // of Tomcat, which only its process may have shown
 }
 

@@ -22,8 +22,11 @@ func warOf(context string) manifest.Path {
 	return manifest.Path(name + ".war")
 }
 
-// folderOf returns the folder into which Tomcat unpacks a WAR.
+// folderOf returns the folder into which Tomcat unpacks a WAR. That of a folder is the folder itself.
 func folderOf(war manifest.Path) manifest.Path {
+	if !isWAR(war) {
+		return war
+	}
 	return war[:len(war)-len(path.Ext(string(war)))]
 }
 

@@ -42,9 +42,17 @@ func (f *follower) judgeAll(facts artifact.Facts, hasSpoken bool) {
 		}
 
 		t, contextPath := f.traitsOf(p), contextPathOf(folderOf(p))
-		s.folder = f.files.folders[folderOf(p)]
 		s.whyNotAsked = f.tomcat.whyNotAsked(p, t, versions[contextPath] > 1)
-		s.unpacks = f.tomcat.showsVersion(t, s.folder) && !isShared // there, another Tomcat may have unpacked it
+		if isWAR(p) {
+			s.folder = f.files.folders[folderOf(p)]
+			s.unpacks = f.tomcat.showsVersion(t, s.folder) && !isShared // there, another Tomcat may have unpacked it
+		} else {
+			s.missesChange = s.deploys && app.Replaces && !t.watchesDescriptor
+			s.deploys = s.deploys && !s.missesChange
+		}
+		if app.owesReload() && !app.isDeploying() && s.now.Sub(app.CodeAt).Abs() >= codeRest {
+			f.causeReload(p, app)
+		}
 
 		wasOwed := app.State == artifact.Pending && app.Phase == untold && app.isOwed(s)
 		app.look(s, func() answer {
@@ -120,6 +128,10 @@ func (f *follower) traitsOf(p manifest.Path) traits {
 }
 
 func (t *traits) readFile(root vfs.FS, p manifest.Path) error {
+	if !isWAR(p) {
+		return t.readFolder(root, p)
+	}
+
 	file, err := root.Open(p)
 	if err != nil {
 		return err
@@ -155,7 +167,7 @@ func (f *follower) isGone(isClosed bool) bool {
 func (f *follower) judgeDeletion(facts artifact.Facts, p manifest.Path, s sight, isShared, hasSpoken bool) {
 	app, dir := f.memory.WARs[p], folderOf(p)
 	isCommitted := facts.View.Manifest != nil && facts.View.Manifest.Entry(p).Absent()
-	if f.isRetired(dir) {
+	if isWAR(p) && f.isRetired(dir) {
 		s.folder = f.files.folders[dir]
 	}
 
@@ -166,6 +178,9 @@ func (f *follower) judgeDeletion(facts artifact.Facts, p manifest.Path, s sight,
 	}
 
 	isStillThere := f.files.hasWAR[dir] // the tree ignores it now, or it has become a link
+	if !isWAR(p) {                      // a folder without a revision was the rest of one that Tomcat was removing
+		isStillThere = isStillThere || f.files.folders[dir].exists || app.Revision == 0 && !app.Replaces
+	}
 	if isStillThere || app.judgeDeletion(s) {
 		delete(f.memory.WARs, p)
 		delete(f.traits, p)

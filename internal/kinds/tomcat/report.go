@@ -15,19 +15,31 @@ import (
 
 // This file puts the states of the WARs into words.
 
-// report returns the state of each WAR in a directory. revisionOf returns the revision that has made a WAR as it is, or 0.
-func (a *applications) report(dir string, revisionOf func(manifest.Path, *application) manifest.Revision) (r artifact.Report) {
+// source is the file that stands for an application in a report. Its revision is 0 unless the disk has the committed version.
+type source struct {
+	path     manifest.Path
+	digest   string
+	revision manifest.Revision
+}
+
+// report returns the state of each application in a directory.
+func (a *applications) report(dir string, sourceOf func(manifest.Path, *application) source) (r artifact.Report) {
 	r.Running = map[manifest.Path]string{}
 	for _, p := range slices.Sorted(maps.Keys(a.WARs)) {
 		app := a.WARs[p]
-		it := app.item(dir, p, revisionOf(p, app))
+		file := sourceOf(p, app)
+		it := app.item(dir, p, file)
 		r.Add(it)
 
-		if app.State == artifact.Runs {
-			r.Running[p] = app.Digest
+		if it.State == artifact.Runs {
+			r.Running[file.path] = file.digest
 		}
-		if app.State == artifact.Pending {
-			r.Open = lists.Earliest(cmp.Or(r.Open, app.Since), app.Since)
+		if it.State == artifact.Pending {
+			since := app.Since
+			if app.State != artifact.Pending {
+				since = app.StaleSince
+			}
+			r.Open = lists.Earliest(cmp.Or(r.Open, since), since)
 			r.Awaited = r.Open
 		}
 		if app.isGone() {
@@ -41,7 +53,7 @@ func (a *applications) report(dir string, revisionOf func(manifest.Path, *applic
 			r.Lacks = append(r.Lacks, artifact.Lack{Path: string(p), Revision: it.Revision, Ran: app.Replaces})
 		}
 		if app.State == artifact.Refused && app.Lacked && app.Replaces && it.Revision > 0 {
-			r.Outages = append(r.Outages, artifact.Outage{Path: p, Digest: app.Digest, Earlier: p})
+			r.Outages = append(r.Outages, artifact.Outage{Path: file.path, Digest: file.digest, Earlier: file.path})
 		}
 	}
 
@@ -49,9 +61,25 @@ func (a *applications) report(dir string, revisionOf func(manifest.Path, *applic
 	return r
 }
 
-func (app *application) item(dir string, p manifest.Path, rev manifest.Revision) artifact.Item {
-	it := artifact.Item{Path: string(p), State: app.State, Revision: rev}
-	switch app.State {
+func (app *application) item(dir string, p manifest.Path, file source) artifact.Item {
+	it := artifact.Item{Path: string(file.path), State: app.State, Revision: file.revision}
+	changed := filepath.Join(dir, string(p))
+	if !isWAR(p) {
+		changed = filepath.Join(changed, webXML)
+	}
+
+	if app.owesReload() {
+		it.State = artifact.Pending
+	} else if app.isStale() && app.State == artifact.Runs {
+		it.State = artifact.Unconfirmed
+		it.Why = "Tomcat still runs the earlier code, until it is restarted"
+		if app.Digest != noDescriptor {
+			it.Why += " or you run `touch " + text.Quote(changed) + "`"
+		}
+		return it
+	}
+
+	switch it.State {
 	case artifact.Pending:
 		it.Why = "the gateway has yet to load it"
 	case artifact.Unconfirmed:
@@ -59,7 +87,7 @@ func (app *application) item(dir string, p manifest.Path, rev manifest.Revision)
 	case artifact.NeedsRestart:
 		it = it.UntilRestart()
 	case artifact.Refused:
-		app.explainRefusal(&it, filepath.Join(dir, string(p)), filepath.Join(dir, string(folderOf(p))))
+		app.explainRefusal(&it, changed, filepath.Join(dir, string(folderOf(p))))
 	}
 	return it
 }
@@ -75,6 +103,10 @@ func (app *application) explainRefusal(it *artifact.Item, war, folder string) {
 		it.Advice = correctAdvice
 		it.Cause = it.Why
 		it.Output = app.Complaint
+	case noServlet:
+		it.Why = "A servlet of the application has failed at its start."
+		it.Advice = correctAdvice
+		it.Output = app.LostServlet
 	case hidden:
 		it.Why = fmt.Sprintf("Tomcat serves the folder %q in its place, because it has not unpacked that folder itself.", filepath.Base(folder))
 		it.Advice = "If you do not need the folder, run " + removeFolder + " on each machine that still has it."
@@ -93,7 +125,7 @@ func (app *application) explainRefusal(it *artifact.Item, war, folder string) {
 		it.Advice = "On each machine that reports this, stop Tomcat, run " + removeFolder + ", and start Tomcat."
 		it.Blameless = true
 	default:
-		it.Why = "It serves no version of this WAR."
+		it.Why = "It serves no version of this application."
 		it.Advice = correctAdvice
 		it.Output = app.Error
 	}

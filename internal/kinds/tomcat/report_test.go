@@ -11,7 +11,7 @@ import (
 func TestOnlyACommittedWARCanBeReverted(t *testing.T) {
 	refused := &application{State: artifact.Refused}
 	for rev, want := range map[manifest.Revision]string{0: "gatesync restore", 7: "revert the change"} {
-		if got := refused.item("/webapps", "shop.war", rev).Advice; !strings.Contains(got, want) {
+		if got := refused.item("/webapps", "shop.war", source{path: "shop.war", revision: rev}).Advice; !strings.Contains(got, want) {
 			t.Errorf("for revision %d, the advice is %q", rev, got)
 		}
 	}

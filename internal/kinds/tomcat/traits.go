@@ -17,6 +17,8 @@ type traits struct {
 	// getsProbe is set if the application itself may get a request for its path without the slash.
 	getsProbe   bool
 	staysPacked bool
+	// watchesDescriptor is set if Tomcat reloads a folder for its web.xml, as the stock conf/context.xml says.
+	watchesDescriptor bool
 }
 
 // The bounds of what is unpacked from a WAR, in bytes.
@@ -59,8 +61,11 @@ func contentOf(f *zip.File) []byte {
 		return nil
 	}
 	defer r.Close()
+	return startOf(r)
+}
 
-	content, _ := io.ReadAll(io.LimitReader(r, maxEntry)) // Tomcat reports a damaged entry
+func startOf(file io.Reader) []byte {
+	content, _ := io.ReadAll(io.LimitReader(file, maxEntry)) // Tomcat reports a damaged file
 	return content
 }
 
@@ -73,13 +78,16 @@ func mayMapAllPaths(class []byte) bool {
 // readContext adds what the element Context of a file says.
 func (t *traits) readContext(file io.Reader) {
 	var context struct {
-		Redirects string `xml:"mapperContextRootRedirectEnabled,attr"`
-		Unpacks   string `xml:"unpackWAR,attr"`
+		Redirects string   `xml:"mapperContextRootRedirectEnabled,attr"`
+		Unpacks   string   `xml:"unpackWAR,attr"`
+		Watched   []string `xml:"WatchedResource"`
 	}
 	_ = xmlcheck.NewDecoder(file).Decode(&context) // a missing or broken file sets nothing
 
 	t.getsProbe = t.getsProbe || isFalse(context.Redirects)
 	t.staysPacked = t.staysPacked || isFalse(context.Unpacks)
+	isDescriptor := func(resource string) bool { return strings.TrimSpace(resource) == webXML }
+	t.watchesDescriptor = t.watchesDescriptor || slices.ContainsFunc(context.Watched, isDescriptor)
 }
 
 // readDescriptor adds what a web.xml says. Tomcat tries the servlet for /* before it adds the slash.

@@ -2,7 +2,6 @@ package tomcat
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
@@ -30,11 +29,12 @@ const (
 type fault string
 
 const (
-	noAnswer  fault = "no-answer" // its context does not answer
-	hidden    fault = "hidden"    // a folder that Tomcat has not unpacked is served in its place
-	unread    fault = "unread"    // the folder is still of an earlier version
-	unnoticed fault = "unnoticed" // Tomcat does not notice the change, because of the file's time
-	retired   fault = "retired"   // the WAR is gone, and its folder is not
+	noAnswer  fault = "no-answer"  // its context does not answer
+	noServlet fault = "no-servlet" // its context runs without a servlet that has failed at its start
+	hidden    fault = "hidden"     // a folder that Tomcat has not unpacked is served in its place
+	unread    fault = "unread"     // the folder is still of an earlier version
+	unnoticed fault = "unnoticed"  // Tomcat does not notice the change, because of the file's time
+	retired   fault = "retired"    // the WAR is gone, and its folder is not
 )
 
 // sight is what a look knows about one WAR beside its application.
@@ -44,10 +44,11 @@ type sight struct {
 	heardAt time.Time     // see applications.HeardAt
 	folder  folder
 
-	isStopped bool
-	hasPolled bool // Tomcat has looked for changes since the look before
-	deploys   bool // Tomcat is known to look for changes by itself
-	unpacks   bool // the folder shows which version this Tomcat has read
+	isStopped    bool
+	hasPolled    bool // Tomcat has looked for changes since the look before
+	deploys      bool // Tomcat is known to look for changes by itself
+	unpacks      bool // the folder shows which version this Tomcat has read
+	missesChange bool // Tomcat has deployed the folder, and does not watch its web.xml
 	// whyNotAsked says why the context cannot be asked, or is "".
 	whyNotAsked string
 }
@@ -173,6 +174,8 @@ func (app *application) judgeEnded(s sight) {
 	case awaitsAnswer && s.now.Sub(app.Progress).Abs() < s.delay:
 	case app.Error != "":
 		app.refuse("")
+	case app.LostServlet != "":
+		app.refuse(noServlet)
 	case app.answer == absent && (app.Answered || app.Complaint != ""):
 		app.refuse(noAnswer)
 	case app.answer == absent:
@@ -251,6 +254,8 @@ func (app *application) judgeOverdue(s sight) {
 		app.refuse(unread)
 	case app.isOfOtherVersion(s):
 		app.State = artifact.NeedsRestart
+	case s.missesChange && !app.IsFound && app.Phase == untold:
+		app.giveUp("Tomcat does not reload the folder, because no WatchedResource in conf/context.xml names " + webXML)
 	case isUnanswered && app.Answered && (!app.IsFound || app.Lacked):
 		app.refuse(noAnswer)
 	case isUnanswered:
@@ -263,7 +268,7 @@ func (app *application) judgeOverdue(s sight) {
 	}
 }
 
-// confirm notes that the context runs. Only the operator knows whether that is enough without one of its servlets.
+// confirm notes that the context runs. That is not enough without one of its servlets, which is often all that it has.
 func (app *application) confirm() {
 	app.State, app.Fault, app.Lacked = artifact.Runs, "", false
 	app.Error, app.Complaint = "", ""
@@ -271,14 +276,13 @@ func (app *application) confirm() {
 	app.KeptTime = false
 
 	if app.LostServlet != "" {
-		app.giveUp(fmt.Sprintf("Tomcat runs it without a servlet, and its log says %q. "+
-			`To have such a release refused, set failCtxIfServletStartFails="true" in the Host of server.xml`, app.LostServlet))
+		app.refuse(noServlet)
 	}
 }
 
 func (app *application) refuse(f fault) {
 	app.State, app.Fault = artifact.Refused, f
-	app.Lacked = f == "" || f == noAnswer || f == hidden
+	app.Lacked = f == "" || f == noAnswer || f == noServlet || f == hidden
 }
 
 func (app *application) giveUp(why string) {

@@ -49,10 +49,10 @@ func (Gateway) IsProcessOf(args, dirs []string) bool {
 // PortsOf implements kind.Visible.
 func (Gateway) PortsOf(args []string) []int {
 	base := baseIn(args)
-	serverXML := system.ContentOf(filepath.Join(base, "conf", "server.xml"))
-	conf, _ := parse([]byte(serverXML), propertiesOf(base)) // a file that cannot be read names no port
+	conf, _ := readServerConf(base, launch{Start: system.Start{Args: args}}) // a file that cannot be read names no port
+	ofAJP := lists.Map(conf.ajp, func(address string) string { return "ajp://" + address })
 
-	return lists.Collect(conf.urls, func(address string) (int, bool) {
+	return lists.Collect(append(ofAJP, conf.urls...), func(address string) (int, bool) {
 		u, err := url.Parse(address)
 		if err != nil {
 			return 0, false

@@ -21,9 +21,10 @@ const (
 	ended      phase = "ended"
 )
 
-// application is what is known about one WAR. It can be stored as JSON.
+// application is what is known about one WAR, or about a folder that has none. It can be stored as JSON.
 type application struct {
 	version
+	folderState
 	State artifact.State `json:"state"`
 	Fault fault          `json:"fault,omitempty"` // why it is refused
 	Doubt string         `json:"doubt,omitempty"` // why it is not confirmed
@@ -125,11 +126,15 @@ func (app *application) change(now time.Time, v version) {
 	app.KeptTime = app.MTime == v.MTime && (app.KeptTime || !wasPending && app.Digest != unreadable && v.Digest != unreadable)
 	app.isInDoubt = wasPending && !app.IsFound && (app.Phase == untold || app.Phase == stopping)
 
+	if app.Code != "" {
+		app.changedAt = now
+	}
 	app.version = v
 	app.WasSeen = true
 	app.Deletion = 0
 	app.LostServlet = ""
 	app.await(now)
+	app.noteLoad()
 	if wasPending {
 		app.Served = servedUnknown
 	}
@@ -168,9 +173,34 @@ func (app *application) isDeploying() bool {
 // hear takes a line of the log.
 func (a *applications) hear(now time.Time, e event) {
 	a.HeardAt = now
-	app := a.WARs[e.war]
+	if app := a.WARs[e.war]; app != nil && !app.mayMisread(e) {
+		app.hear(now, e)
+	}
+
+	// While a folder and a WAR take each other's place, only the undeployment is about the one that is gone.
+	app := a.WARs[folderOf(e.war)]
+	if app == nil || app.mayMisread(e) || app.isGone() && e.verb != undeploys {
+		return
+	}
+	if e.verb == deploysFolder {
+		e.verb = begins
+	}
+	app.hear(now, e)
+}
+
+// mayMisread reports whether a line that may be about another Host is not one that the application awaits.
+func (app *application) mayMisread(e event) bool {
 	switch {
-	case app == nil:
+	case !e.mayBeForeign:
+		return false
+	case e.verb == undeploys, e.verb == restarts:
+		return app.State != artifact.Pending || app.IsFound || app.Phase != untold
+	}
+	return !app.isDeploying()
+}
+
+func (app *application) hear(now time.Time, e event) {
+	switch {
 	case e.verb == undeploys:
 		app.begin(now, stopping)
 	case e.verb == deploysFolder && app.isGone():
@@ -183,6 +213,8 @@ func (a *applications) hear(now time.Time, e event) {
 		app.loseServlet(e.text)
 	case app.isDeploying():
 		app.hearOfDeployment(now, e)
+	case e.verb == reloads && app.isStale(): // the context is reloadable
+		app.begin(now, reloading)
 	}
 }
 
@@ -196,13 +228,14 @@ func (app *application) begin(now time.Time, p phase) {
 	app.IsOutdated = p != stopping && (app.isInDoubt || app.isGone())
 	app.Error, app.Complaint = "", ""
 	app.LostServlet = ""
+	app.noteLoad()
 }
 
 // loseServlet takes the line about a servlet, which may come after the context has answered.
 func (app *application) loseServlet(line string) {
 	app.LostServlet = line
-	if app.State == artifact.Runs {
-		app.confirm()
+	if app.State == artifact.Runs || app.State == artifact.Unconfirmed {
+		app.refuse(noServlet)
 	}
 }
 
@@ -226,6 +259,7 @@ func (app *application) end(now time.Time) {
 		app.State, app.Fault, app.Doubt, app.Since = artifact.Pending, "", "", now
 	}
 	app.Phase, app.Progress = ended, now
+	app.noteEnd(now)
 	app.answer, app.nextAsk = notAsked, time.Time{}
 }
 

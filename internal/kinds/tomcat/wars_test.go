@@ -33,13 +33,13 @@ func play(t *testing.T, looks string) artifact.Report {
 		}
 		s.look(events)
 	}
-	return s.report("/webapps", func(manifest.Path, *application) manifest.Revision { return 2 })
+	return s.report("/webapps", func(manifest.Path, *application) source { return source{path: "shop.war", revision: 2} })
 }
 
 func (s *script) apply(t *testing.T, word string) []event {
 	verbs := map[string]verb{
 		"undeploy": undeploys, "begin": begins, "restart": restarts, "reload": reloads, "fail": fails, "complain": complains,
-		"end": ends, "folder": deploysFolder,
+		"end": ends, "folder": deploysFolder, "servlet": losesServlet,
 	}
 	answers := map[string]answer{"302": present, "404": absent, "200": foreign, "hangs": overdue, "ambiguous": ambiguous}
 	actions := map[string]func(){
@@ -62,6 +62,8 @@ func (s *script) apply(t *testing.T, word string) []event {
 	switch pause, err := time.ParseDuration(word); {
 	case verbs[word] != 0:
 		return []event{{verb: verbs[word], war: "shop.war", text: word}}
+	case verbs[strings.TrimSuffix(word, "?")] != 0: // the line may be about another Host
+		return []event{{verb: verbs[strings.TrimSuffix(word, "?")], war: "shop.war", text: word, mayBeForeign: true}}
 	case answers[word] != notAsked:
 		s.answers = answers[word]
 	case actions[word] != nil:
@@ -107,6 +109,7 @@ func outcome(r artifact.Report) string {
 
 	for word, f := range map[string]fault{
 		"not answer.": noAnswer, "in its place": hidden, "not unpacked this": unread, "ignores": unnoticed, "is gone": retired,
+		"A servlet": noServlet,
 	} {
 		if strings.Contains(r.Items[0].Why, word) {
 			return string(f)
@@ -170,6 +173,18 @@ func TestTheVerdictAboutAWAR(t *testing.T) {
 		"unasked, v2, restart unpack, 20s":                    "unconfirmed",
 		"unasked, v2, begin unpack, 6m":                       "unconfirmed",
 
+		// A servlet fails at its start.
+		"v2, undeploy begin unpack servlet end":              "no-servlet",
+		"v2, unpack, servlet":                                "no-servlet",
+		"unasked, v2, begin unpack servlet end":              "no-servlet",
+		"v2, begin unpack servlet end, v3, begin unpack end": "runs",
+
+		// Another Host has an application with the same name.
+		"unasked, undeploy?":                                "runs",
+		"unasked, restart? reload? fail? servlet?":          "runs",
+		"unasked, v2, undeploy? begin unpack end undeploy?": "runs",
+		"unasked, v2, undeploy? begin unpack fail? end":     "refused",
+
 		// A folder is in the way.
 		"v2 foreign, begin end": "hidden",
 		"v2 foreign, begin, 1m": "pending",
@@ -195,7 +210,7 @@ func TestTheVerdictAboutAWAR(t *testing.T) {
 			t.Errorf("%s: got %s, want %s: %+v", looks, got, want, r)
 		}
 
-		isLost := want == "refused" || want == string(noAnswer) || want == string(hidden)
+		isLost := want == "refused" || want == string(noAnswer) || want == string(noServlet) || want == string(hidden)
 		if want != "pending" && len(r.Lacks) > 0 != isLost {
 			t.Errorf("%s: the gateway lacks %v", looks, r.Lacks)
 		}

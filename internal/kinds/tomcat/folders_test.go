@@ -1,0 +1,93 @@
+package tomcat
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/host/system"
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+const library = "blog/WEB-INF/lib/a.jar"
+
+// newBlog returns a site whose log has told the deployment of the folder blog.
+func newBlog(t *testing.T) *site {
+	s := newSite(t)
+	write(t, s.base+"/logs/catalina.out", "")
+	write(t, s.base+"/webapps/blog/"+webXML, "<web-app/>")
+	write(t, s.base+"/webapps/"+library, "first")
+	s.pass()
+
+	line := func(text string) string { return daily("INFO", "startup."+deployDirectory, text) + "\n" }
+	folder := "[" + s.base + "/webapps/blog]"
+	write(t, s.base+"/logs/catalina.out", line("Deploying "+folder)+line("Deployment of "+folder+" has finished in [9] ms"))
+	if r := s.pass(); r.Running["blog/"+webXML] == "" {
+		t.Fatalf("the folder is not confirmed: %v", r.Items)
+	}
+	return s
+}
+
+func (s *site) timeOfWebXML() time.Time {
+	info, err := os.Stat(s.base + "/webapps/blog/" + webXML)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return info.ModTime()
+}
+
+func TestOnlyAReleaseOfOtherCodeCausesAReload(t *testing.T) {
+	for name, c := range map[string]struct {
+		origin            manifest.OriginKind
+		committed, onDisk string
+		want              artifact.State
+	}{
+		"a release":                   {manifest.FromAPI, "second", "second", artifact.Pending},
+		"one that is not on the disk": {manifest.FromAPI, "second", "first", artifact.Runs},
+		"a copy":                      {manifest.FromTree, "second", "second", artifact.Unconfirmed},
+		"the same code again":         {manifest.FromTree, "first", "first", artifact.Runs},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newBlog(t)
+			before := s.timeOfWebXML()
+			write(t, s.base+"/webapps/"+library, c.onDisk)
+			entry := manifest.Entry{Kind: manifest.File, Size: int64(len(c.committed)), Digest: manifest.DigestOf([]byte(c.committed))}
+			commit := manifest.Commit{Revision: 8, Origin: manifest.Origin{Kind: c.origin}}
+			commit.Changes = []manifest.Committed{{Path: library, New: entry}}
+
+			var r artifact.Report
+			first := s.now.Add(time.Second)
+			for range 4 {
+				s.now = s.now.Add(time.Second)
+				r = s.follower.Look(artifact.Facts{Now: s.now, Changed: true, Anywhere: true, Commits: []manifest.Commit{commit}})
+			}
+
+			got := r.Of("blog/"+webXML, manifest.DigestOf([]byte("<web-app/>"))).State
+			isReloaded := c.want == artifact.Pending
+			if got != c.want || s.timeOfWebXML().Equal(before) == isReloaded || r.Open.Equal(first) != isReloaded {
+				t.Errorf("the folder is %s, its wait began at %s, and web.xml has the time %s", got, r.Open, s.timeOfWebXML())
+			}
+		})
+	}
+}
+
+func TestAFolderThatChangesDuringItsDeploymentIsReloaded(t *testing.T) {
+	s := newBlog(t)
+	log := s.base + "/logs/catalina.out"
+	tell := func(text string) {
+		write(t, log, system.ContentOf(log)+daily("INFO", "startup."+deployDirectory, text)+"\n")
+		s.now = s.now.Add(time.Second)
+		s.follower.Look(artifact.Facts{Now: s.now, Changed: true})
+	}
+
+	folder := "[" + s.base + "/webapps/blog]"
+	tell("Deploying " + folder)
+	write(t, s.base+"/webapps/blog/"+webXML, "<web-app></web-app>")
+	before := s.timeOfWebXML()
+	tell("Deployment of " + folder + " has finished in [9] ms")
+
+	if r := s.pass(); len(r.Running) > 0 || s.timeOfWebXML().Sub(before) != artifact.OfferStep {
+		t.Errorf("it runs %v, and web.xml is %s later", r.Running, s.timeOfWebXML().Sub(before))
+	}
+}
