@@ -157,6 +157,8 @@ func (f *tomcatFarm) install(name string, setUp tomcatSetUp, apps []webApp) *tom
 			"-Djava.util.logging.config.file="+stockLogging)
 	case "console":
 		output = filepath.Join(base, "logs", "catalina.out")
+	case "none": // the node would find a file that gets the console
+		line = append([]string{"sh", "-c", `exec "$@" 2>/dev/null`, "sh"}, line...)
 	}
 	const classPath = tomcatHome + "/bin/bootstrap.jar:" + tomcatHome + "/bin/tomcat-juli.jar"
 	line = append(line, "-cp", classPath, "org.apache.catalina.startup.Bootstrap", "start")
