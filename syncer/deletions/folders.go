@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/kinds/bypath"
 	"github.com/gatesync/gatesync/manifest"
@@ -52,7 +53,8 @@ func (c Change) EmptiedFolders() (emptied []EmptiedFolder) {
 	return emptied
 }
 
-// lostArtifacts returns by folder the artifacts that the other gateways still have, and that no deployment folder has got.
+// lostArtifacts returns by folder the missing artifacts that no deployment folder has got. Those of recent deletions count
+// while the other gateways still have one of the folder, because a slow deletion arrives in parts.
 func (c Change) lostArtifacts() map[manifest.Path]map[manifest.Path]bool {
 	deployedAnew := map[Content]bool{}
 	for _, f := range c.New {
@@ -61,10 +63,18 @@ func (c Change) lostArtifacts() map[manifest.Path]map[manifest.Path]bool {
 		}
 	}
 
+	missing := slices.DeleteFunc(slices.Clone(c.Missing), func(f Missing) bool {
+		_, isDeployed := artifactOf(f.Path)
+		return !isDeployed || f.Announced || deployedAnew[f.Content]
+	})
+	oldest := oldestUndeleted(missing)
+
 	lost := map[manifest.Path]map[manifest.Path]bool{}
-	for _, f := range c.Missing {
-		artifact, isDeployed := artifactOf(f.Path)
-		if !isDeployed || f.Stage == Done || f.Announced || deployedAnew[f.Content] {
+	for _, f := range missing {
+		artifact, _ := artifactOf(f.Path)
+		since, hasUndeleted := oldest[artifact.Dir()]
+		// Artifacts that came and went one after the other have never filled the folder together.
+		if f.Stage == Done && (!hasUndeleted || f.Went.Before(since)) {
 			continue
 		}
 		if lost[artifact.Dir()] == nil {
@@ -73,6 +83,21 @@ func (c Change) lostArtifacts() map[manifest.Path]map[manifest.Path]bool {
 		lost[artifact.Dir()][artifact] = true
 	}
 	return lost
+}
+
+// oldestUndeleted returns by folder when the oldest of some missing artifacts appeared that the other gateways still have.
+func oldestUndeleted(missing []Missing) map[manifest.Path]time.Time {
+	oldest := map[manifest.Path]time.Time{}
+	for _, f := range missing {
+		if f.Stage == Done {
+			continue
+		}
+		artifact, _ := artifactOf(f.Path)
+		if since, isKnown := oldest[artifact.Dir()]; !isKnown || f.Since.Before(since) {
+			oldest[artifact.Dir()] = f.Since
+		}
+	}
+	return oldest
 }
 
 // isIn reports whether a file belongs to an artifact of one of some folders.

@@ -61,3 +61,26 @@ func TestAnnouncedDeletionsMayEmptyAFolder(t *testing.T) {
 		t.Error("the Publisher's deletions are held")
 	}
 }
+
+func TestFolderThatIsEmptiedInPartsIsHeld(t *testing.T) {
+	var old time.Time
+	cars := files(3, "carbonapps/app%d.car", "car %d", old)
+	rest := files(50, "registry/r%d.xml", "r %d", old)
+	for name, c := range map[string]struct {
+		done, gone, kept []File
+		hold             bool
+	}{
+		"the last of three": {done: cars[:2], gone: cars[2:], hold: true},
+
+		"the last of two":       {done: cars[:1], gone: cars[2:]},
+		"one stays":             {done: cars[:2], gone: cars[2:], kept: files(1, "carbonapps/other%d.car", "%d", old)},
+		"a later artifact":      {done: cars, gone: files(1, "carbonapps/trial%d.car", "%d", at(5))},
+		"a file somewhere else": {done: cars, gone: files(1, "notes/n%d.txt", "%d", old)},
+	} {
+		parts := change(Pending, c.gone, nil, slices.Concat(c.kept, rest))
+		parts.Missing = append(parts.Missing, change(Done, c.done, nil, nil).Missing...)
+		if hold := Judge(manifest.DefaultDeleteLimit(), parts).Hold; hold != c.hold {
+			t.Errorf("%s: hold is %v, want %v", name, hold, c.hold)
+		}
+	}
+}
