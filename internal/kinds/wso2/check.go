@@ -54,6 +54,8 @@ var deployedFiles = []struct {
 	{"eventreceivers", ".xml", proposedXML{}},
 	{"eventsimulatorfiles", ".xml", proposedXML{}},
 	{"event-sinks", ".xml", proposedXML{}},
+	{"eventstreams", ".json", eventStream{}},
+	{"axis2services", ".aar", axisArchive{}},
 }
 
 type fileCheck struct {

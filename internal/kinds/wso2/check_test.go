@@ -46,6 +46,9 @@ func TestProbeSynapseCoversCARsUserStoresAndTenants(t *testing.T) {
 		{"dataservices/a.dbs", "<data/>", true}, {"dataservices/old/a.dbs", "<data>", false}, {"dataservices/a.csv", "<", true},
 		{"eventpublishers/a.xml", "<a>", false}, {"eventreceivers/a.xml", "<a>", false}, {"event-sinks/a.xml", "<a>", false},
 		{"eventsimulatorfiles/a.xml", "<a>", false}, {"eventstreams/a.json", "{}", true},
+		{"eventstreams/a.json", "{name: 'lenient'}", true}, {"eventstreams/a.json", `{"name": "s`, false},
+		{"eventstreams/a.json", "", false}, {"eventstreams/a.json", "\x00\x00\x00", false},
+		{"axis2services/a.aar", car("<a/>"), true}, {"axis2services/a.aar", car("<a/>")[:60], false},
 	} {
 		for _, tenant := range []string{"", "12/"} {
 			dir := t.TempDir()
@@ -82,6 +85,8 @@ func TestOnlyProposedFilesGetTheWiderCheck(t *testing.T) {
 		{"carbonapps/a.car", car("orders.dbs", "<data>"), false},
 		{"carbonapps/a.car", car("mediator.jar", "PK"), true},
 		{"dataservices/a.dbs", "<data>", false},
+		{"eventstreams/a.json", "{", false},
+		{"axis2services/a.aar", "PK", false},
 	} {
 		dir := t.TempDir()
 		if err := os.CopyFS(dir, fstest.MapFS{c.name: {Data: []byte(c.content)}}); err != nil {
