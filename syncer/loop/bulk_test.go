@@ -30,6 +30,9 @@ type bulk struct {
 	unpacked manifest.Path                       // the folder that the gateway has made of a WAR
 	missing  pathSet                             // like gone, for many single files
 
+	unsent error // if it is set, each proposal fails with it
+
+	kept         []Keep
 	applied      []manifest.Path // in the order of the steps
 	longestApply int
 }
@@ -84,7 +87,13 @@ func (b *bulk) answer(e Effect) {
 			ev.Results = append(ev.Results, done)
 		}
 		b.todo = append(b.todo, ev)
+	case Keep:
+		b.kept = append(b.kept, e)
 	case Propose:
+		if b.unsent != nil {
+			b.todo = append(b.todo, Proposed{Batch: e.Batch, Err: b.unsent})
+			return
+		}
 		b.sent(e)
 		next := b.view.Manifest.Clone()
 		b.view.Revision++

@@ -1,12 +1,14 @@
 package loop
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // savingNode has a save under way that has rewritten one file, removed another and added a third.
@@ -60,5 +62,27 @@ func TestFailedSaveIsPutBack(t *testing.T) {
 	slices.Sort(parts)
 	if slices.Sort(a.applied); !slices.Equal(a.applied, parts) || a.view.Revision != before {
 		t.Errorf("it has put back %v, and made %d revisions", a.applied, a.view.Revision-before)
+	}
+}
+
+func TestAnEditThatTheGatewayOverwritesBeforeItsCommitIsALostEdit(t *testing.T) {
+	for fate, isLost := range map[artifact.Fate]bool{artifact.Outdated: true, artifact.Edit: false} {
+		a, p := newAuthor("wso2", 1), manyPaths(1)[0]
+		a.unsent = errors.New("it waits for a rollout")
+		a.text[p] = "the update"
+		a.write(p)
+		a.pass(5 * time.Second)
+
+		a.verdicts = map[manifest.Path]*artifact.Verdict{p: {Fate: fate}}
+		a.text[p] = "what came after it"
+		a.write(p)
+		a.pass(5 * time.Second)
+
+		isReported := slices.ContainsFunc(a.kept, func(k Keep) bool {
+			return k.Aside.Lost.Digest == manifest.DigestOf([]byte("the update")) && repair.IsConflict(k.Aside.Why)
+		})
+		if isReported != isLost {
+			t.Errorf("after a write with the fate %d, it has saved %+v", fate, a.kept)
+		}
 	}
 }

@@ -30,9 +30,15 @@ func (l *Loop) saveOverwrittenEdit(w *work, obs *Observation) {
 	committed, _ := l.view.Manifest.Get(w.path)
 	isElsewhere := slices.ContainsFunc([]manifest.Entry{obs.Entry, agreed.Entry, committed.Entry}, edit.SameContent)
 	isWriteBack := note.Guard == GuardRejected && note.Entry.SameContent(edit)
-	if edit.HasContent() && edit.Size > 0 && !isElsewhere && !isWriteBack {
-		l.emit(Keep{Path: w.path, Aside: Aside{Lost: edit, Winner: committed.Revision, Why: repair.SavedFromWriteBack}})
+	if !edit.HasContent() || edit.Size == 0 || isElsewhere || isWriteBack {
+		return
 	}
+
+	aside := Aside{Lost: edit, Winner: committed.Revision, Why: repair.SavedFromWriteBack}
+	if obs.fate() == artifact.Outdated || obs.fate() == artifact.Reprint { // that write is undone without a hold
+		aside = Aside{Lost: edit, Why: repair.SavedOverwritten}
+	}
+	l.emit(Keep{Path: w.path, Aside: aside})
 }
 
 // isByGateway reports whether the gateway has made a change that no user has asked for.

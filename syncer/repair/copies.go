@@ -20,6 +20,13 @@ const (
 	SavedOlderAtMove    = "it is an ignored file that differed between two directories of the tree, and the other one was newer"
 )
 
+// SavedOverwritten is the reason of a good edit that the gateway has overwritten from its memory. It counts as a conflict,
+// because nothing else reports the loss.
+const SavedOverwritten = "the gateway wrote the version that it runs over it, before it was committed"
+
+// IsOverwritten reports whether a copy has that reason.
+func IsOverwritten(why string) bool { return why == SavedOverwritten }
+
 // SavedLate and the name of a lock are the reason of a late write.
 const SavedLate = "a later holder had changed it, after a command on this node lost the lock "
 

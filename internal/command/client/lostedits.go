@@ -80,6 +80,8 @@ func describeLoss(e *pb.LostEdit) (what, advice string) {
 		return takenBack, advice
 	case e.GetCopy() == "":
 		return "was replaced by the cluster's version", "make the edit again if it is still needed"
+	case repair.IsOverwritten(e.GetWhy()):
+		return "was overwritten by the gateway", restore
 	case repair.IsConflict(e.GetWhy()):
 		return "lost a conflict", restore
 	}
