@@ -157,7 +157,7 @@ func (r *fileReader) group(n *yaml.Node, to reflect.Value, key string) {
 		switch first, twice := read[name.Value]; {
 		case !ok:
 			group := listIndex.ReplaceAllString(prefix, "")
-			r.errs = append(r.errs, &UnknownKeyError{Place: Place{Line: name.Line}, Key: group + name.Value, Nearest: nearest(name.Value, known, group)})
+			r.errs = append(r.errs, &UnknownKeyError{Place: Place{Line: name.Line}, Key: group + name.Value, Nearest: nearestKey(name.Value, known, group)})
 		case twice:
 			r.errs = append(r.errs, &FileError{Place{Line: name.Line}, fmt.Sprintf("the key %q is already set in line %d: %s",
 				prefix+name.Value, n.Content[first].Line, keepOne(name.Value, n.Content[first+1], n.Content[i+1]))})

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/nearest"
 )
 
 // leaf is a key that holds a value, not further keys.
@@ -54,23 +56,23 @@ func StrayVariables(environ []string) (warnings []string) {
 		if !strings.HasPrefix(name, EnvPrefix) || slices.Contains(known, name) {
 			continue
 		}
-		if i := slices.IndexFunc(known, func(k string) bool { return distance(name, k) <= 2 }); i >= 0 {
+		if i := slices.IndexFunc(known, func(k string) bool { return nearest.Distance(name, k) <= 2 }); i >= 0 {
 			warnings = append(warnings, name+" sets nothing; did you mean "+known[i]+"?")
 		}
 	}
 	return warnings
 }
 
-// nearest returns the known key that was probably meant. It prefers the keys of
+// nearestKey returns the known key that was probably meant. It prefers the keys of
 // the same group, then looks at all others, because a key may stand one level
 // too high or too low. A key with its groups is returned as it is. It returns "" when no key is similar.
-func nearest(key string, here []string, prefix string) string {
+func nearestKey(key string, here []string, prefix string) string {
 	if slices.ContainsFunc(leaves(reflect.TypeFor[Config](), "", nil), func(l leaf) bool { return l.key == key }) {
 		return key
 	}
 	best, bestDist := "", len(key)/2+1
 	consider := func(candidate, show string) {
-		if d := distance(key, candidate); d < bestDist {
+		if d := nearest.Distance(key, candidate); d < bestDist {
 			best, bestDist = show, d
 		}
 	}
@@ -82,28 +84,4 @@ func nearest(key string, here []string, prefix string) string {
 		consider(l.key[strings.LastIndexByte(l.key, '.')+1:], l.key)
 	}
 	return best
-}
-
-// distance returns how many letters have to be inserted, deleted, replaced or
-// swapped to turn a into b.
-func distance(a, b string) int {
-	prev2, prev := make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range prev {
-		prev[j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		cur := make([]int, len(b)+1)
-		cur[0] = i
-		for j := 1; j <= len(b); j++ {
-			cur[j] = min(prev[j], cur[j-1], prev[j-1]) + 1
-			if a[i-1] == b[j-1] {
-				cur[j] = min(cur[j], prev[j-1])
-			}
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				cur[j] = min(cur[j], prev2[j-2]+1)
-			}
-		}
-		prev2, prev = prev, cur
-	}
-	return prev[len(b)]
 }

@@ -128,7 +128,7 @@ func (c *Config) override(src Source, at keyPlaces) error {
 	for key, v := range src.Flags {
 		l, ok := byKey[key]
 		if !ok {
-			return &UnknownKeyError{Key: key, Nearest: nearest(key, nil, "")}
+			return &UnknownKeyError{Key: key, Nearest: nearestKey(key, nil, "")}
 		}
 		flag := "--" + strings.NewReplacer(".", "-", "_", "-").Replace(key)
 		if err := c.set(l, v, Place{Flag: flag}, at); err != nil {

@@ -71,7 +71,7 @@ func LookUp(all []Setting, key string) (Setting, error) {
 			return s, nil
 		}
 	}
-	return Setting{}, &UnknownKeyError{Key: key, Nearest: nearest(key, known, "")}
+	return Setting{}, &UnknownKeyError{Key: key, Nearest: nearestKey(key, known, "")}
 }
 
 func (k keyRef) field(c *Config) reflect.Value {

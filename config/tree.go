@@ -30,7 +30,7 @@ func ParseTree(s string) (Tree, error) {
 			continue
 		}
 		if known := setting.TreeOptions(); !slices.Contains(known, k) {
-			return Tree{}, fmt.Errorf("--tree %q: %w", s, &UnknownKeyError{Key: k, Nearest: nearest(k, known, "")})
+			return Tree{}, fmt.Errorf("--tree %q: %w", s, &UnknownKeyError{Key: k, Nearest: nearestKey(k, known, "")})
 		}
 		switch field := setting.Field(&t, k); k {
 		case "ignore":

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/rollout/planner"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/internal/trees"
@@ -176,7 +177,7 @@ func unfinished(ctx context.Context, t *trees.Tree) string {
 	case st.Loop.Unsent > 0:
 		return unsentText(st.Loop.UnsentWhy)
 	case t.Release.Status().Busy:
-		return hooksRun
+		return artifact.Awaited(t.Release.Artifacts().Pending > 0)
 	case len(st.Loop.Busy) > 0:
 		var busy []string
 		for _, b := range st.Loop.Busy { // the list is short

@@ -15,8 +15,6 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-const hooksRun = "the files are there, and the hooks still run"
-
 func notLoaded(waits string) string { return "the gateway was not reloaded, because " + waits }
 
 // response words a verdict. It shows a failure unless the verdict is a proof.
@@ -209,11 +207,9 @@ func whyLate(t *pb.TreeState, rev uint64, hooksDue bool) string {
 		return "the gateway " + condition.Describe()
 	}
 	isPending := func(a *pb.Artifact) bool { return artifact.State(a.GetState()) == artifact.Pending }
-	if slices.ContainsFunc(t.GetGateway().GetArtifacts().GetItems(), isPending) && t.GetApplied() >= rev {
-		return "the files are there, and the gateway has yet to load them"
-	}
-	if hooksDue {
-		return hooksRun
+	hasPending := slices.ContainsFunc(t.GetGateway().GetArtifacts().GetItems(), isPending) && t.GetApplied() >= rev
+	if hasPending || hooksDue {
+		return artifact.Awaited(hasPending)
 	}
 	return t.GetStays()
 }

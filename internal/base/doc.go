@@ -6,6 +6,7 @@
 //	fatal       ends the process with a message, from any goroutine
 //	lists       finds, filters, converts and sums the items of a slice
 //	longlock    a mutex whose holder may wait for a timer
+//	nearest     the word that was probably meant by a mistyped one
 //	ordered     a B-tree behind an interface, so that few packages compile it
 //	periodic    background work at an interval
 //	pieces      a reader and a writer for content that travels in pieces

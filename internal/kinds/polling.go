@@ -74,8 +74,12 @@ func Misplaced(preset string, f kind.TreeFile) (kind.Place, bool) {
 // MayBeNamed reports whether a name fits the artifact at a path, but for capitals and what the name of its file cannot show.
 func MayBeNamed(preset string, p manifest.Path, name string) bool {
 	gateway, ok := Named(preset).(kind.Naming)
+	return ok && fitsName(gateway, p, name)
+}
+
+func fitsName(gateway kind.Naming, p manifest.Path, name string) bool {
 	fits := func(known string) bool { return strings.EqualFold(gateway.InFileName(known), gateway.InFileName(name)) }
-	return ok && slices.ContainsFunc(gateway.NamesOf(p), fits)
+	return slices.ContainsFunc(gateway.NamesOf(p), fits)
 }
 
 // NamesOf returns the names that the users of a tree's gateway have for the artifact at a path.

@@ -156,7 +156,7 @@ func (e editCommand) report(ctx context.Context, res client.Result) error {
 	e.daemon.ExplainDelay(ctx, e.edit.Tree, at, res.Changes)
 	e.app.showReplication(at)
 	e.app.showUntested(at.Untested())
-	fmt.Fprint(e.app.textOut(), client.Remarks(at.Artifacts()))
+	fmt.Fprint(e.app.textOut(), client.Remarks(at.Artifacts(), client.IsAmong(res.Changes)))
 	return errors.Join(e.print(res.Revision, res.Changes, at), silentIfHeld(outcome))
 }
 

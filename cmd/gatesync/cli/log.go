@@ -38,11 +38,11 @@ was renamed, the list continues under its other name.
 interrupt it. With --json it prints one object per line. It waits while the daemon
 restarts. --after continues an earlier run without a gap.
 
-` + pathHelp,
+` + pathHelp + "\n\n" + nameHelp,
 		Example: `  gatesync log -n 50
   gatesync log --tree server --paths
   gatesync log --since 2h
-  gatesync log -p ` + exampleAPI + `
+  gatesync log -p Orders
   gatesync log --follow --json --after 1234`,
 	}
 	cmd.Flags().VarP(countFlag(&limit), "limit", "n", "maximum number of revisions; unlimited by default with --since and --after")
@@ -87,7 +87,12 @@ func locateLog(ctx context.Context, c client.Client, q *client.LogQuery, typed [
 	if len(typed) == 0 && q.Since == 0 && q.Tree == "" {
 		return nil
 	}
-	at, err := c.Find(ctx, q.Tree, typed, history.Point{})
+	meant, err := c.Select(ctx, q.Tree, typed)
+	if err != nil {
+		return err
+	}
+
+	at, err := c.Find(ctx, meant.Tree, meant.Paths, history.Point{})
 	if len(typed) > 0 {
 		q.Tree, q.Paths = at.Tree, at.Paths
 	}

@@ -14,6 +14,9 @@ import (
 const pathHelp = `PATH is relative to the tree's directory, or absolute on this node. Inside a tree,
 ".", "./x" and "../x" start at the current directory.`
 
+const nameHelp = `The name of an API or a file may stand for PATH, such as Orders or Orders:1.0.
+It includes the API's endpoints and policies.`
+
 // takesPaths matches the usage line of a command whose arguments include paths.
 var takesPaths = regexp.MustCompile(`PATH|FILE|TARGET`)
 

@@ -26,7 +26,7 @@ file or folder changes. To undo one revision and keep later changes, use
 Without --tree, it takes the tree of PATH, of the revision, or of the current
 directory. If it could mean two trees, it changes nothing and asks.
 
-` + pathHelp + `
+` + pathHelp + "\n\n" + nameHelp + `
 
 The rollback is committed as one new revision, and the command prints how to undo
 it. The files get a new modification time, so that gateways reload them.

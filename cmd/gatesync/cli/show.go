@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/command/whichtree"
@@ -101,7 +102,7 @@ from ` + "`gatesync log`" + `, or a time. 12..14 shows what 13 and 14 have chang
 With --held there is no REV. The cluster's files are then compared with the changes
 that a node holds.
 
-` + pathHelp + `
+` + pathHelp + "\n\n" + nameHelp + `
 
 Text files are compared line by line, in a format that ` + "`patch -p1`" + ` accepts. Archives
 (.war, .jar, .zip) are compared entry by entry. For other files, sizes and digests
@@ -137,7 +138,8 @@ are shown. The exit code is 3 if anything differs.`,
 		})
 
 		advice := secondRevisionAdvice(args)
-		if advice != "" && errors.As(err, new(*whichtree.Doubt)) { // no tree would help
+		isNoPath := errors.As(err, new(*whichtree.Doubt)) || errors.As(err, new(*client.UnknownNameError))
+		if advice != "" && isNoPath { // no tree would help
 			return errors.New(advice)
 		}
 		printOptional(a.Stderr, "%s\n", advice)
@@ -159,7 +161,12 @@ func secondRevisionAdvice(args []string) string {
 }
 
 func (a *app) diff(ctx context.Context, c client.Client, tree string, from, to history.Point, paths []string) error {
-	begin, err := c.FindTree(ctx, tree, client.Hints{Paths: paths, From: from, To: to})
+	meant, err := c.Select(ctx, tree, paths)
+	if err != nil {
+		return err
+	}
+
+	begin, err := c.FindTree(ctx, meant.Tree, client.Hints{Paths: meant.Paths, From: from, To: to})
 	if err != nil {
 		return err
 	}
@@ -175,7 +182,7 @@ func (a *app) diff(ctx context.Context, c client.Client, tree string, from, to h
 	if err != nil {
 		return err
 	}
-	for _, p := range begin.Paths {
+	for _, p := range lists.Without(begin.Paths, meant.Named) {
 		if was.Entry(p).Absent() && is.Entry(p).Absent() {
 			c.Notice(fmt.Sprintf("tree %s has no path %s in either revision", begin.Tree, text.Path(string(p))))
 		}

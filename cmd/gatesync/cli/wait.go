@@ -41,6 +41,8 @@ skipped.
 With --tree it waits only for that tree. With paths, which must be in one tree, it
 waits only for these files and folders.
 
+` + nameHelp + `
+
 If a tree has hooks, the command waits until apply and health have succeeded. If the
 revision has a rollout, it waits for the rollout to end. Without hooks, success only
 means that the files are in place, and not that a gateway runs them.
@@ -157,7 +159,7 @@ func (a *app) showWait(ctx context.Context, res *pb.WaitResponse) error {
 			fmt.Fprintf(a.textErr(), "no gateway was asked about tree %s, because it has no hooks for apply or health\n", tree)
 		}
 	}
-	fmt.Fprint(a.textOut(), client.Remarks(client.Artifacts(res)))
+	fmt.Fprint(a.textOut(), client.Remarks(client.Artifacts(res), client.MayBeAwaited))
 	open := strings.Join(res.GetStillOpen(), "\n  ")
 	printOptional(a.textErr(), "not included, because a program has them open for writing:\n  %s\n", open)
 	lost := client.DescribeLost(res, pb.LostEdit_MENTION)
@@ -228,7 +230,7 @@ func newJSONLostEdit(e *pb.LostEdit) jsonLostEdit {
 
 // appliedLine names the nodes that run the revision, apart from those that have its files and a failed hook.
 func appliedLine(res *pb.WaitResponse) string {
-	var well, refusing, caching, outdated, losing, failed []string
+	var well, refusing, caching, outdated, losing, unsaved, failed []string
 	for _, n := range res.GetNodes() {
 		switch {
 		case n.GetState() != pb.NodeOutcome_APPLIED:
@@ -240,6 +242,8 @@ func appliedLine(res *pb.WaitResponse) string {
 			refusing = append(refusing, n.GetName())
 		case client.HasLostSave(res, n.GetName()):
 			losing = append(losing, n.GetName())
+		case client.HasFailedSave(res, n.GetName()):
+			unsaved = append(unsaved, n.GetName())
 		case n.GetReason() == pb.NodeOutcome_HOOK_FAILED:
 			failed = append(failed, n.GetName())
 		default:
@@ -251,6 +255,7 @@ func appliedLine(res *pb.WaitResponse) string {
 	line += optional("\nits files are on %s, but the gateway may still accept the users of a changed store", strings.Join(caching, ", "))
 	line += optional("\nits files are on %s, but the gateway needs a restart there", strings.Join(outdated, ", "))
 	line += optional("\nits files are on %s, but the gateway has lost a save there", strings.Join(losing, ", "))
+	line += optional("\nits files are on %s, but a save has failed there", strings.Join(unsaved, ", "))
 	return line + optional("\nits files are on %s, but a hook has failed there", strings.Join(failed, ", "))
 }
 

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/kinds/artifact/wire"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -31,8 +33,29 @@ func Artifacts(res *pb.WaitResponse) []Artifact {
 }
 
 // Remarks describes the artifacts that do not fail a command, in lines that each end with a newline.
-func Remarks(all []Artifact) string {
-	return describe(lists.Filter(all, func(a Artifact) bool { return !a.Fails }))
+// The trouble of a file that is not the caller's own takes one line.
+func Remarks(all []Artifact, isOwn func(Artifact) bool) string {
+	remarks := lists.Filter(all, func(a Artifact) bool { return !a.Fails })
+	return describe(remarks, func(a Artifact) string {
+		if a.NeedsPerson() && !isOwn(a) {
+			return a.brief()
+		}
+		return a.text()
+	})
+}
+
+// IsAmong returns whether an artifact is about one of the changes of a command. A save is never one.
+func IsAmong(changes []manifest.Committed) func(Artifact) bool {
+	return func(a Artifact) bool {
+		return !a.IsOfSave() && slices.ContainsFunc(changes, func(c manifest.Committed) bool { return string(c.Path) == a.Path })
+	}
+}
+
+// MayBeAwaited reports whether an artifact that does not fail a wait may be the caller's. A refused revision or a failed
+// save of the caller would have failed it.
+func MayBeAwaited(a Artifact) bool {
+	isRefusedRevision := a.State == artifact.Refused && a.Revision != 0
+	return !a.IsOfSave() && !isRefusedRevision && a.State != artifact.Cached
 }
 
 // Refuses reports whether the gateway of a node has refused a file that the command is about, or may not act on it.
@@ -50,9 +73,12 @@ func CachesStore(res *pb.WaitResponse, node string) bool {
 	return failsWith(res, node, artifact.Cached)
 }
 
-// HasLostSave is Refuses for a change that was made through the gateway, and has reached no file or was undone.
-func HasLostSave(res *pb.WaitResponse, node string) bool {
-	return failsWith(res, node, artifact.Lost) || failsWith(res, node, artifact.Failed) || failsWith(res, node, artifact.Undone)
+// HasLostSave is Refuses for a change that was made through the gateway, and has reached no file.
+func HasLostSave(res *pb.WaitResponse, node string) bool { return failsWith(res, node, artifact.Lost) }
+
+// HasFailedSave is Refuses for a change that the gateway could not complete.
+func HasFailedSave(res *pb.WaitResponse, node string) bool {
+	return failsWith(res, node, artifact.Failed) || failsWith(res, node, artifact.Undone)
 }
 
 func failsWith(res *pb.WaitResponse, node string, state artifact.State) bool {
@@ -60,13 +86,13 @@ func failsWith(res *pb.WaitResponse, node string, state artifact.State) bool {
 }
 
 // describe says each thing once, with the nodes for which it is true.
-func describe(all []Artifact) string {
+func describe(all []Artifact, say func(Artifact) string) string {
 	var texts []string
 	nodes := map[string][]string{}
 	for _, a := range all {
-		text := a.text()
-		texts = lists.AppendNew(texts, text)
-		nodes[text] = lists.AppendNew(nodes[text], a.Node)
+		said := say(a)
+		texts = lists.AppendNew(texts, said)
+		nodes[said] = lists.AppendNew(nodes[said], a.Node)
 	}
 
 	var out strings.Builder
@@ -75,6 +101,10 @@ func describe(all []Artifact) string {
 		fmt.Fprintf(&out, "%s: %s\n", strings.Join(nodes[text], ", "), text)
 	}
 	return out.String()
+}
+
+func (a Artifact) brief() string {
+	return fmt.Sprintf("%s; see `gatesync why --tree %s %s`", a.Headline(), text.Quote(a.Tree), text.Quote(a.Path))
 }
 
 func (a Artifact) text() string {
@@ -94,7 +124,7 @@ func refusalError(res *pb.WaitResponse) error {
 	if len(refused) == 0 {
 		return nil
 	}
-	return errors.New(strings.TrimSpace(describe(refused)))
+	return errors.New(strings.TrimSpace(describe(refused, Artifact.text)))
 }
 
 // newFileTimeout is how long a gateway may take to write the file of an API that was published through it.

@@ -39,11 +39,9 @@ func (c Client) findByName(ctx context.Context, tree, name string) ([]File, erro
 	if err != nil {
 		return nil, err
 	}
-	trees := []string{tree}
-	if tree == "" {
-		if trees, err = c.usableTrees(ctx, DirsOf(s)); err != nil {
-			return nil, err
-		}
+	trees, err := c.searchedTrees(ctx, s, tree)
+	if err != nil {
+		return nil, err
 	}
 
 	search := nameSearch{name: name, presets: map[string][]string{}, read: map[File]bool{}, alike: map[File]bool{}}
@@ -84,6 +82,13 @@ func (c Client) findByName(ctx context.Context, tree, name string) ([]File, erro
 		search.takeUnreadArchives()
 	}
 	return search.results(), err
+}
+
+func (c Client) searchedTrees(ctx context.Context, s status.Status, tree string) ([]string, error) {
+	if tree != "" {
+		return []string{tree}, nil
+	}
+	return c.usableTrees(ctx, DirsOf(s))
 }
 
 // possiblePresets returns the preset of a tree. If this node lacks the tree, as a witness does, it may have any.

@@ -91,7 +91,7 @@ func nodeStates(res *pb.WaitResponse, tree string) (states []NodeState) {
 		is.Hooks = lists.Collect(ran, func(run TreeHookRun) (HookRun, bool) { return run.HookRun, run.Node == is.Name && run.Tree == tree })
 		for _, h := range res.GetHooks() {
 			if h.GetDue() && h.GetNode() == is.Name && h.GetTree() == tree {
-				is.Why = []string{"the files are there, and the hooks still run"}
+				is.Why = []string{artifact.Awaited(hasUnpolled(res, is.Name))}
 			}
 		}
 		if failsWith(res, is.Name, artifact.Refused) {
@@ -106,6 +106,10 @@ func nodeStates(res *pb.WaitResponse, tree string) (states []NodeState) {
 		states = append(states, is)
 	}
 	return states
+}
+
+func hasUnpolled(res *pb.WaitResponse, node string) bool {
+	return slices.ContainsFunc(Artifacts(res), func(a Artifact) bool { return a.Node == node && a.State == artifact.Pending })
 }
 
 // ExplainDelay asks the nodes that lack the changes for their reasons, and adds them to at.

@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -15,17 +18,27 @@ import (
 type rollback struct {
 	daemon  Client
 	timeout time.Duration
-	to      Location // the earlier state
+	to      Location        // the earlier state
+	named   []manifest.Path // see Selection
 }
 
 // Rollback prepares the edit that restores a tree, or some paths of it, as of a revision or a time.
 // timeout bounds the wait for a quorum.
 func (c Client) Rollback(ctx context.Context, tree string, at history.Point, paths []string, timeout time.Duration) (Edit, error) {
-	to, err := c.FindTree(ctx, tree, Hints{Changes: true, Paths: paths, From: at})
+	meant, err := c.Select(ctx, tree, paths)
 	if err != nil {
 		return Edit{}, err
 	}
-	r := &rollback{c, timeout, to}
+	if meant.Unclear != nil {
+		files := lists.Map(meant.Unclear.Files, func(f File) string { return text.Path(f.Path) })
+		return Edit{}, fmt.Errorf("%w, by its path or with its version:\n  %s", meant.Unclear, strings.Join(files, "\n  "))
+	}
+
+	to, err := c.FindTree(ctx, meant.Tree, Hints{Changes: true, Paths: meant.Paths, From: at})
+	if err != nil {
+		return Edit{}, err
+	}
+	r := &rollback{c, timeout, to, meant.Named}
 	summary := fmt.Sprintf("rolled back to revision %d", to.Revision)
 	return Edit{Tree: to.Tree, Summary: summary, To: to.Revision, rollout: Rollout{AtOnce: true, undoes: true}, plan: r.plan}, nil
 }
@@ -55,7 +68,15 @@ func (r *rollback) back(ctx context.Context, is *manifest.Manifest, rev manifest
 	if was.Len() == 0 && is.Len() > 0 && len(r.to.Paths) == 0 {
 		return nil, nil, fmt.Errorf("tree %s was empty at revision %d: name the paths that should be deleted", r.to.Tree, rev)
 	}
-	if changes, err = history.Back(was, is, r.to.Paths); err != nil {
+
+	// A policy may have come and gone since. If no path is left, Back names one that is missing.
+	isPassing := func(p manifest.Path) bool { return was.Entry(p).Absent() && is.Entry(p).Absent() }
+	paths := lists.Without(r.to.Paths, lists.Filter(r.named, isPassing))
+	if len(paths) == 0 {
+		paths = r.to.Paths
+	}
+
+	if changes, err = history.Back(was, is, paths); err != nil {
 		return nil, nil, fmt.Errorf("revision %d: %w", rev, err)
 	}
 	lost, err = r.daemon.fetchFor(ctx, changes)

@@ -64,7 +64,7 @@ func judge(res *pb.WaitResponse, all bool) (worst waitResult, names []string) {
 			note(timedOut, n.GetName())
 		case Refuses(res, n.GetName()):
 			note(gatewayRefuses, n.GetName())
-		case HasLostSave(res, n.GetName()) && len(res.GetFailed()) == 0:
+		case (HasLostSave(res, n.GetName()) || HasFailedSave(res, n.GetName())) && len(res.GetFailed()) == 0:
 			note(saveFailed, n.GetName())
 		case n.GetReason() == pb.NodeOutcome_HOOK_FAILED:
 			note(hookFailed, n.GetName())
@@ -139,6 +139,21 @@ func (c Client) LimitToPaths(ctx context.Context, req *pb.WaitRequest, tree stri
 	if len(typed) == 0 && tree == "" {
 		return nil
 	}
+
+	meant, err := c.Select(ctx, tree, typed)
+	if _, isUnknown := errors.AsType[*UnknownNameError](err); isUnknown { // the file may be just about to appear
+		if c.limitToPaths(ctx, req, tree, typed) == nil {
+			return nil
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return c.limitToPaths(ctx, req, meant.Tree, meant.Paths)
+}
+
+// limitToPaths is LimitToPaths for arguments that are no names.
+func (c Client) limitToPaths(ctx context.Context, req *pb.WaitRequest, tree string, typed []string) error {
 	f := c.finder(ctx)
 	in, err := f.findTree(ctx, tree, Hints{Paths: typed})
 	if err != nil {

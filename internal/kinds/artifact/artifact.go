@@ -82,6 +82,14 @@ func UndoAdvice(isLocalEdit bool) string {
 	return "revert the change"
 }
 
+// Awaited says what a node that has the files of a revision still waits for.
+func Awaited(isPending bool) string {
+	if isPending {
+		return "the files are there, and the gateway has yet to load them"
+	}
+	return "the files are there, and the hooks still run"
+}
+
 // Headline says in a clause what has happened to the file.
 func (it Item) Headline() string {
 	switch it.State {
