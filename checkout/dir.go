@@ -60,6 +60,8 @@ type Dir struct {
 	dirs  []dirMode // in the order of Put: parents first
 	names access.Names
 
+	staged map[manifest.Path]manifest.Entry // only for a working tree
+
 	flushTogether bool // one syncfs replaces the flush of each file and directory
 }
 
@@ -70,14 +72,15 @@ type dirMode struct {
 
 // Open makes the directory if it is missing. It refuses a directory that holds anything
 // but the remains of an interrupted attempt.
-func Open(dir string) (_ *Dir, err error) {
-	if dir, err = filepath.Abs(dir); err != nil {
+func Open(dir string) (*Dir, error) { return new(Dir).openAt(dir) }
+
+func (d *Dir) openAt(dir string) (_ *Dir, err error) {
+	if d.path, err = filepath.Abs(dir); err != nil {
 		return nil, err
 	}
-	d := &Dir{path: dir}
-	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Lstat(d.path); errors.Is(err, fs.ErrNotExist) {
 		d.made = true
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+		if err := os.MkdirAll(d.path, 0o755); err != nil {
 			return nil, err
 		}
 	}
@@ -105,7 +108,7 @@ func (d *Dir) open() (err error) {
 		return err
 	}
 	for _, name := range names {
-		if name != stageName {
+		if name != stageName && !d.isWorkingTree() {
 			return &NotEmptyError{d.path, name}
 		}
 	}
@@ -128,6 +131,15 @@ func (d *Dir) Put(p manifest.Path, e manifest.Entry, content io.Reader) error {
 	if err := e.ValidateAt(p); err != nil { // also what a damaged log may say
 		return err
 	}
+	if e.Kind == manifest.Symlink && d.LocalTarget != nil {
+		if target, unconnected := d.LocalTarget(e); unconnected == nil {
+			e.Target = target
+		}
+	}
+	if d.isWorkingTree() && !isOfGit(p) {
+		d.staged[p] = e
+	}
+
 	switch e.Kind {
 	case manifest.Dir:
 		if err := d.stage.Mkdir(string(p), 0o700); err != nil {
@@ -136,11 +148,6 @@ func (d *Dir) Put(p manifest.Path, e manifest.Entry, content io.Reader) error {
 		d.dirs = append(d.dirs, dirMode{p, give(&d.names, e, func(uid, gid int) error { return d.stage.Lchown(string(p), uid, gid) })})
 		return nil
 	case manifest.Symlink:
-		if d.LocalTarget != nil {
-			if target, unconnected := d.LocalTarget(e); unconnected == nil {
-				e.Target = target
-			}
-		}
 		return d.stage.Symlink(e.Target, string(p))
 	}
 	err := d.putFile(p, e, content)

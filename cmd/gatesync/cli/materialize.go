@@ -28,7 +28,7 @@ func (a *app) materializeCmd() *cobra.Command {
 	req := &pb.MaterializeRequest{}
 	cmd := &cobra.Command{
 		Use:   "materialize",
-		Short: "Export a tree, as of any revision, to an empty directory",
+		Short: "Export a tree, as of any revision, to an empty directory or to git",
 		Long: `Write a copy of a tree to a directory: the newest revision, or an older one that is
 still in the history. If a gateway has lost its disk or shared mount, you can point
 it at the copy.
@@ -38,6 +38,10 @@ accessed, so the command works even if that directory hangs or is gone. The daem
 does not have to be running. The destination must be empty or not exist. Files are
 verified and flushed before they are moved into place. Changes in the copy are not
 replicated.
+
+A directory that has .git is updated instead, and .git is left alone. That needs the
+daemon, because only versions from the tree's history are replaced or removed. Other
+files stay. If one is in the way, nothing is written.
 
 Without a quorum or a daemon, the command uses the newest revision on this node,
 and reports the last revision that is known to be committed.
@@ -49,7 +53,7 @@ available, the command lists the files and writes nothing (exit code 1). With
   gatesync materialize --tree server --revision 1200 --to /tmp/before`,
 	}
 	cmd.Flags().StringVar(&req.Tree, "tree", "", treeUsage)
-	pathVar(cmd.Flags(), &to, "to", "an empty directory, or one that does not exist (required)")
+	pathVar(cmd.Flags(), &to, "to", "an empty directory, a new one, or a working tree of git (required)")
 	countVar(cmd.Flags(), &req.Revision, "revision", "as of this revision (default: the newest)")
 	cmd.Flags().BoolVar(&req.Partial, "partial", false, "write the other files when content cannot be fetched")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -118,7 +122,15 @@ func checkDestination(cfg config.Config, to string) error {
 }
 
 func (a *app) materialize(ctx context.Context, cfg config.Config, req *pb.MaterializeRequest, to string) error {
-	dir, err := checkout.Open(to)
+	open, isInGit := checkout.Open, checkout.IsWorkingTree(to)
+	if isInGit && req.GetPartial() {
+		return errors.New("git would record the missing files as deleted: leave out --partial, or name an empty directory")
+	}
+	if isInGit {
+		open = checkout.OpenWorkingTree
+	}
+
+	dir, err := open(to)
 	if err != nil {
 		return err
 	}
@@ -139,16 +151,41 @@ func (a *app) materialize(ctx context.Context, cfg config.Config, req *pb.Materi
 	if err == nil {
 		err = dir.NoWiderThan(original)
 	}
-	if err = m.whole(err); err != nil || len(m.missing) > 0 && !req.GetPartial() {
+
+	err = m.whole(err)
+	m.written = err == nil && (len(m.missing) == 0 || req.GetPartial())
+	switch {
+	case !m.written:
 		err = errors.Join(err, dir.Abort())
-	} else {
+	case isInGit:
+		err = a.updateWorkingTree(ctx, dir, req.GetTree())
+	default:
 		err = dir.Commit()
-		m.written = err == nil
 	}
 	if err != nil {
 		return err
 	}
 	return m.finish()
+}
+
+// updateWorkingTree moves the staged entries into a working tree of git, and names the other files that stay there.
+func (a *app) updateWorkingTree(ctx context.Context, dir *checkout.Dir, tree string) error {
+	kept, err := dir.Update(func(outdated checkout.Versions) (strangers checkout.Versions, err error) {
+		if len(outdated) == 0 {
+			return nil, nil
+		}
+		err = a.withLocal(ctx, func(c pb.LocalClient) (err error) {
+			strangers, err = a.client(c).Strangers(ctx, tree, outdated)
+			return err
+		})
+		return strangers, err
+	})
+
+	for _, p := range first(kept) {
+		fmt.Fprintf(a.textOut(), "kept, because it is not from the tree: %s\n", text.Path(string(p)))
+	}
+	more(a.textOut(), len(kept))
+	return err
 }
 
 // materialization writes the entries of one revision into a directory.

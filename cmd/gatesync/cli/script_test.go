@@ -51,6 +51,7 @@ func installNodePrograms(env *testscript.Env) error {
 		return err
 	}
 	env.Defer(closed.Release)
+	env.Setenv("MANUAL", filepath.Join(bin, "../../../../../docs"))
 	env.Vars = append(env.Vars, asProgram, "PROGRAM="+self, "PATH="+bin+":"+env.Getenv("PATH"), "CLOSED_PORT="+closed.Addr.String())
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -135,6 +137,32 @@ func (c Client) Commits(ctx context.Context, req *pb.LogRequest, fn func(manifes
 		}
 		return fn(commit)
 	})
+}
+
+// Strangers returns those of some versions that the history of a tree does not have at their paths.
+func (c Client) Strangers(
+	ctx context.Context, tree string, versions map[manifest.Path]manifest.Entry,
+) (map[manifest.Path]manifest.Entry, error) {
+	ctx, cancel := context.WithCancel(ctx) // ends the stream
+	defer cancel()
+
+	left := maps.Clone(versions)
+	allFound := errors.New("each version was found")
+	err := c.Commits(ctx, &pb.LogRequest{Tree: tree, Limit: math.MaxInt32, Paths: true}, func(commit manifest.Commit) error {
+		for _, ch := range commit.Changes {
+			if e, isSought := left[ch.Path]; isSought && (e.SameContent(ch.New) || e.SameContent(ch.Old.Entry)) {
+				delete(left, ch.Path)
+			}
+		}
+		if len(left) == 0 {
+			return allFound
+		}
+		return nil
+	})
+	if errors.Is(err, allFound) {
+		return nil, nil
+	}
+	return left, err
 }
 
 // OneCommit reads a revision. The result is zero if the history of the tree, or of all trees for "", lacks it.

@@ -1,0 +1,172 @@
+package checkout
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/host/oldkernel"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// This file updates a working tree of git. It replaces or removes only versions that the replicated tree has had,
+// so it destroys nothing if it is pointed at the wrong repository.
+
+const gitDir manifest.Path = ".git"
+
+func isOfGit(p manifest.Path) bool { return p == gitDir || p.Under(gitDir) }
+
+// IsWorkingTree reports whether a directory is the top of a working tree of git.
+func IsWorkingTree(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, string(gitDir)))
+	return err == nil
+}
+
+// OpenWorkingTree is Open for a directory that may have files. Call Update in place of Commit.
+func OpenWorkingTree(dir string) (*Dir, error) {
+	d := &Dir{staged: map[manifest.Path]manifest.Entry{}}
+	return d.openAt(dir)
+}
+
+func (d *Dir) isWorkingTree() bool { return d.staged != nil }
+
+// Versions has the entries of some files and links.
+type Versions = map[manifest.Path]manifest.Entry
+
+// Update gives a working tree the staged entries. strangers returns those of some versions that the replicated tree has never had.
+// These stay, and Update returns their paths. If one is in the way, it changes nothing. It closes the directory in each case.
+func (d *Dir) Update(strangers func(Versions) (Versions, error)) (kept []manifest.Path, err error) {
+	defer func() { err = errors.Join(err, d.Abort()) }()
+
+	found, err := d.survey()
+	if err != nil {
+		return nil, err
+	}
+	outdated := maps.Clone(found)
+	maps.DeleteFunc(outdated, func(p manifest.Path, e manifest.Entry) bool { return e.IsDir() || e.SameContent(d.staged[p]) })
+
+	foreign, err := strangers(maps.Clone(outdated))
+	if err != nil {
+		return nil, err
+	}
+	kept = slices.SortedFunc(maps.Keys(foreign), manifest.Compare)
+	if i := slices.IndexFunc(kept, d.isInTheWay); i >= 0 {
+		return nil, fmt.Errorf("nothing was written, because %s has content that the tree's history lacks: "+
+			"commit it if you need it, and then remove it", text.Path(filepath.Join(d.path, string(kept[i]))))
+	}
+
+	if err := d.flush(); err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(outdated, func(p manifest.Path, _ manifest.Entry) bool { return !foreign[p].Absent() })
+	if err := d.removeOutdated(found, outdated); err != nil {
+		return nil, err
+	}
+	if err := d.placeStaged(found); err != nil {
+		return nil, err
+	}
+	return kept, d.flush()
+}
+
+// survey reads all entries of the working tree.
+func (d *Dir) survey() (Versions, error) {
+	found := Versions{}
+	err := fs.WalkDir(d.root.FS(), ".", func(name string, item fs.DirEntry, err error) error {
+		p := manifest.Path(name)
+		isOurs := p == gitDir || p == stageName
+		switch {
+		case err != nil || name == ".":
+			return err
+		case isOurs && item.IsDir():
+			return fs.SkipDir
+		case isOurs: // a linked working tree has a file in place of the directory
+			return nil
+		}
+		found[p], err = d.entryAt(name, item)
+		return err
+	})
+	return found, err
+}
+
+func (d *Dir) entryAt(name string, item fs.DirEntry) (manifest.Entry, error) {
+	switch {
+	case item.IsDir():
+		return manifest.Entry{Kind: manifest.Dir}, nil
+	case item.Type() == fs.ModeSymlink:
+		target, err := d.root.Readlink(name)
+		return manifest.Entry{Kind: manifest.Symlink, Target: target}, err
+	case !item.Type().IsRegular():
+		return manifest.Entry{}, fmt.Errorf("%s is no file, folder or link: remove it", text.Path(filepath.Join(d.path, name)))
+	}
+
+	file, err := d.root.Open(name)
+	if err != nil {
+		return manifest.Entry{}, err
+	}
+	hasher := manifest.NewHasher()
+	size, err := io.Copy(hasher, file)
+	return manifest.Entry{Kind: manifest.File, Digest: hasher.Digest(), Size: size}, errors.Join(err, file.Close())
+}
+
+// isInTheWay reports whether the staged entries need the place of a file.
+func (d *Dir) isInTheWay(p manifest.Path) bool {
+	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
+		if d.staged[dir].IsLeaf() {
+			return true
+		}
+	}
+	return !d.staged[p].Absent()
+}
+
+// removeOutdated removes some files, and the folders that are empty then and no longer needed. It deletes them from found.
+func (d *Dir) removeOutdated(found, outdated Versions) error {
+	occupied := map[manifest.Path]bool{}
+	for _, p := range slices.Backward(slices.SortedFunc(maps.Keys(found), manifest.Compare)) {
+		isSpareFolder := found[p].IsDir() && !occupied[p] && !d.staged[p].IsDir()
+		if outdated[p].Absent() && !isSpareFolder {
+			occupied[p.Dir()] = true
+			continue
+		}
+
+		if err := d.root.Remove(string(p)); err != nil {
+			return err
+		}
+		delete(found, p)
+	}
+	return nil
+}
+
+// placeStaged moves in what the working tree lacks. A file with the same content stays, so that git need not read it again.
+func (d *Dir) placeStaged(found Versions) error {
+	for _, p := range slices.SortedFunc(maps.Keys(d.staged), manifest.Compare) {
+		var err error
+		switch isThere := !found[p].Absent(); {
+		case d.staged[p].IsDir() && !isThere:
+			err = d.root.Mkdir(string(p), modeOf(d.staged[p]))
+		case !isThere:
+			err = d.root.Rename(stageName+"/"+string(p), string(p))
+		case d.staged[p].Kind == manifest.File:
+			err = d.takeMode(p)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeMode gives a file the mode of its staged version.
+func (d *Dir) takeMode(p manifest.Path) error {
+	wanted, wantedErr := d.stage.Lstat(string(p))
+	present, presentErr := d.root.Lstat(string(p))
+	if err := errors.Join(wantedErr, presentErr); err != nil || wanted.Mode() == present.Mode() {
+		return err
+	}
+	return oldkernel.Chmod(d.root, string(p), wanted.Mode())
+}

@@ -1,0 +1,79 @@
+package checkout
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// update gives a working tree some files, each with its path as content. A path that ends in a slash is a folder.
+func update(t *testing.T, dir string, paths ...string) ([]manifest.Path, error) {
+	t.Helper()
+	d, err := OpenWorkingTree(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, p := range paths {
+		e := manifest.Entry{Kind: manifest.File, Mode: 0o644, Size: int64(len(p)), Digest: manifest.DigestOf([]byte(p))}
+		if strings.HasSuffix(p, "/") {
+			e = manifest.Entry{Kind: manifest.Dir, Mode: 0o755}
+		}
+		if err := d.Put(manifest.Path(strings.TrimSuffix(p, "/")), e, strings.NewReader(p)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	return d.Update(func(found Versions) (Versions, error) {
+		maps.DeleteFunc(found, func(p manifest.Path, e manifest.Entry) bool { return e.Digest == manifest.DigestOf([]byte(p)) })
+		return found, nil
+	})
+}
+
+func TestFilesAndFoldersOfAWorkingTreeChangePlaces(t *testing.T) {
+	dir := t.TempDir()
+	link := filepath.Join(dir, ".git")
+	if err := os.WriteFile(link, []byte("gitdir: elsewhere"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, paths := range [][]string{{"a", "b/", "b/c/", "b/c/d"}, {".git/", ".git/config", "a/", "a/x", "b"}} {
+		if kept, err := update(t, dir, paths...); err != nil || len(kept) > 0 {
+			t.Fatalf("%q: kept %q: %v", paths, kept, err)
+		}
+	}
+
+	for name, want := range map[string]string{".git": "gitdir: elsewhere", "a/x": "a/x", "b": "b"} {
+		if got, err := os.ReadFile(filepath.Join(dir, name)); err != nil || string(got) != want {
+			t.Errorf("%s has %q: %v", name, got, err)
+		}
+	}
+	if names, err := os.ReadDir(dir); err != nil || len(names) != 3 {
+		t.Errorf("the directory has %v: %v", names, err)
+	}
+}
+
+func TestAStrangerKeepsItsFolder(t *testing.T) {
+	dir := t.TempDir()
+	if _, err := update(t, dir, "a/", "a/x"); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "a/notes"), []byte("mine"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := update(t, dir, "a"); err == nil || !strings.Contains(err.Error(), "a/notes") {
+		t.Errorf("a file takes the place of its folder: %v", err)
+	}
+	if kept, err := update(t, dir, "b"); err != nil || !slices.Equal(kept, []manifest.Path{"a/notes"}) {
+		t.Errorf("kept %q: %v", kept, err)
+	}
+	if names, err := os.ReadDir(filepath.Join(dir, "a")); err != nil || len(names) != 1 || names[0].Name() != "notes" {
+		t.Errorf("the folder has %v: %v", names, err)
+	}
+}
