@@ -11,11 +11,15 @@ import (
 // still waited for a decision. The revisions that delete them get the reason as their message,
 // until ForgetReasons is called.
 func (s *Syncer) ApproveDeletions(ctx context.Context, paths []manifest.Path, reason string) (int, error) {
+	s.approver.Store(nil)
 	for _, p := range paths {
 		s.reasons.Store(p, reason)
 	}
 	return s.postRuling(ctx, loop.Ruling{Verb: loop.Approve, Paths: paths, OnlyDeletions: true})
 }
+
+// NameApprover says who gives the next approval. The revisions that it releases name that person.
+func (s *Syncer) NameApprover(person string) { s.approver.Store(&person) }
 
 // ForgetReasons drops the reasons that ApproveDeletions was given.
 func (s *Syncer) ForgetReasons() { s.reasons.Clear() }

@@ -87,12 +87,7 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 		Origin: e.Origin,
 		Time:   s.cfg.Now().UnixNano(), Changes: e.Changes, Import: e.Import,
 	}
-	if set.Message = s.deletionReason(e.Changes); e.Upgrade {
-		set.Message = product.UpgradeMessage
-	}
-	if len(e.Changes) == 0 {
-		set.Message = "the first import is complete"
-	}
+	set.Message = s.messageOf(e)
 	if s.cfg.Check != nil || s.cfg.Loop.IsLarge(e.Changes) { // only an atomic changeset can span log entries
 		set.Mode = manifest.Atomic // the check may refuse a part of what has passed together
 	}
@@ -130,6 +125,22 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 		return res, fmt.Errorf("propose: %w", err)
 	}
 	return res, nil
+}
+
+// messageOf returns the message of a batch's revision. An ordinary edit has none.
+func (s *Syncer) messageOf(e loop.Propose) string {
+	if len(e.Changes) == 0 {
+		return "the first import is complete"
+	}
+	if e.Upgrade {
+		return product.UpgradeMessage
+	}
+
+	reason := s.deletionReason(e.Changes)
+	if person := s.approver.Load(); reason == "" && e.IsApproved && person != nil {
+		return "approved by " + *person
+	}
+	return reason
 }
 
 // spread flushes the content here while it travels to the other nodes. The carrier gives up a node that stalls.

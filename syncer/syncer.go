@@ -44,7 +44,8 @@ type Syncer struct {
 	mounts       *mountDetector
 	waiting      *waitingRecorder
 	flood        commitThrottle
-	reasons      sync.Map // why the deletion of a manifest.Path was approved
+	reasons      sync.Map               // why the deletion of a manifest.Path was approved
+	approver     atomic.Pointer[string] // who has given the last approval; nil: nobody is known
 	rootLooks    rootLooks
 	noteCheck    noteCheck
 	openedAt     time.Time

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/trees"
@@ -104,6 +105,9 @@ func (s *localService) ruleTree(ctx context.Context, t *trees.Tree, d decision) 
 	}
 	if d.verb == loop.Restore && len(d.paths) > 0 {
 		s.showToSteward(ctx, t.Config.Name)
+	}
+	if actor := remote.ActorOf(ctx); d.verb == loop.Approve && actor.User != "" {
+		t.Current().Syncer.NameApprover(actor.String())
 	}
 	return t.Rule(ctx, d.verb, d.paths...)
 }

@@ -280,6 +280,8 @@ type Propose struct {
 	Large bool
 	// Upgrade is true if it has files of another version of the gateway.
 	Upgrade bool
+	// IsApproved is true if a ruling has released one of the changes.
+	IsApproved bool
 	// Begun, of a joiner, is saved before anything is proposed (State.Begun).
 	Begun *manifest.Revision
 	AsOf  manifest.Revision // of the view with which the changes were compared

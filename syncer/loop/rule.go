@@ -21,6 +21,9 @@ func (l *Loop) rule(ev Ruling) {
 	if ev.Verb == Restore && len(ruled) > 0 && !ev.OnlyDeletions {
 		l.holdRest()
 	}
+	if ev.Verb == Approve && len(ruled) > 1 { // one approval makes one revision
+		l.drafts.gatherBy = l.now.Add(l.cfg.Settle)
+	}
 	if ev.Verb != Restore {
 		l.firstImport.resume()
 	}

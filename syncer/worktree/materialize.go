@@ -259,7 +259,7 @@ func (a *applier) mounted(j *stepJob) bool {
 func (a *applier) failed(j *stepJob, err error) {
 	switch {
 	case errors.Is(err, unix.EROFS):
-		j.end(loop.StepNoRoom, fmt.Errorf("%s is read-only: remount it writable"+remedy.Retried+" (%w)", a.fs.Path(), unix.EROFS))
+		j.end(loop.StepNoRoom, fmt.Errorf("%s is read-only: remount it writable"+remedy.Retried+" (%w)", a.volumeOf(j), unix.EROFS))
 	case errors.Is(err, unix.EDQUOT):
 		a.noteQuota(j)
 		j.end(loop.StepNoRoom, err)
