@@ -218,8 +218,8 @@ func (v consoleVisit) approveADeletion() {
 	v.reloadUntil(button)
 	v.shows("held", "gw2")
 	v.press(`a[href*="/act/restore"][href*="old-00.xml"]`)
-	v.shows("restore", "Discard 1 held change on gw2")
-	v.confirm("restore", "Discarded the changes of 1 path on gw2")
+	v.shows("restore", "Restore 1 file on gw2")
+	v.confirm("restore", "Put the cluster's version of 1 path back on gw2")
 	second.waitForFile(name(0), name(0))
 	remove(0, 0, 23) // only waits
 
@@ -236,6 +236,9 @@ func (v consoleVisit) approveADeletion() {
 	}
 	v.confirm("approve", "Approved 47 paths on gw2")
 	v.c.waitEqual(time.Minute)
+	if newest := first.must("log", "-n", "1"); !strings.Contains(newest, "47 deleted") || !strings.Contains(newest, "approved by") {
+		v.t.Errorf("the approval is not one revision with a name: %s", newest)
+	}
 	if left, err := os.ReadDir(filepath.Join(first.tree, v.dir)); err != nil || len(left) != 3 { // one restored, two of conflicts
 		v.t.Fatalf("gw1 has %v: %v", left, err)
 	}

@@ -104,7 +104,7 @@ func TestPromise_Unattended_HoldNeverEmptiesTheBalancer(t *testing.T) {
 		n.finds("member-ready-despite-hold", least.name)
 	}
 	least.finds("ready-despite-hold", "")
-	if out := least.must("status"); !strings.Contains(out, "yes (/readyz), because no gateway that lacks less") {
+	if out := least.must("status"); !strings.Contains(out, "yes (/serving), because no gateway that lacks less") {
 		t.Errorf("status does not say why:\n%s", out)
 	}
 

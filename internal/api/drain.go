@@ -4,14 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/await"
-	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
-	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -74,10 +71,5 @@ func (s *localService) refuseLastGateway(ctx context.Context) error {
 		return fmt.Errorf("it is unknown whether another gateway has traffic; add --force to drain this one anyway: %w", err)
 	}
 
-	others := lists.Map(diagnosis.OtherGateways(now), func(m status.MemberStatus) string { return m.Name })
-	if len(others) == 0 || !diagnosis.LastReadyGateway(now) {
-		return nil
-	}
-	return fmt.Errorf("%s was not drained, because it is the last gateway that has traffic: bring %s back first, or add --force",
-		now.Node.Name, strings.Join(others, " or "))
+	return diagnosis.RefuseDrain(now)
 }

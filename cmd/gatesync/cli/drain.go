@@ -102,9 +102,9 @@ func (a *app) drain(ctx context.Context, c pb.LocalClient, req *pb.DrainRequest)
 	_, err := c.Drain(ctx, req)
 	switch {
 	case req.GetUndo() && err == nil:
-		return a.showDrain("undrained", "/readyz answers as usual again, and so does /serving")
+		return a.showDrain("undrained", "/serving answers as usual again, and so does /readyz")
 	case req.GetStay() && err == nil:
-		return a.showDrain("drained", a.fromOtherNode("/readyz answers 503 until `gatesync drain --undo`, and so does /serving"))
+		return a.showDrain("drained", a.fromOtherNode("/serving answers 503 until `gatesync drain --undo`, and so does /readyz"))
 	}
 	// The daemon may have ended before its answer came.
 	cut := status.Code(err) == codes.Unavailable && time.Since(begun) >= time.Duration(req.GetForNs())

@@ -117,7 +117,7 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	if r := s.command("drain", "--node", "edge", "--stay"); !strings.Contains(r.stderr, "edge knows of no load balancer that asks") {
 		t.Errorf("a drain without a balancer: %+v", r)
 	}
-	s.want(s.command("drain", "--all", "--undo"), exitDone, "edge: /readyz answers as usual")
+	s.want(s.command("drain", "--all", "--undo"), exitDone, "edge: /serving answers as usual")
 	if r := s.command("doctor", "--node", "edge", "--json"); !strings.Contains(r.out, s.path("edge-tree")) {
 		t.Errorf("doctor has not examined edge: %+v", r)
 	}

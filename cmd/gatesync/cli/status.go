@@ -219,21 +219,21 @@ func readyLine(s status.Status, findings []status.Finding) string {
 	case s.Ready && len(s.Absent) > 0:
 		return "NO (/serving), load balancers should not use this gateway: " + s.Absent[0] + "; /readyz answers 200"
 	case len(s.ReadyDespite) > 0:
-		return "yes (/readyz), because no gateway that lacks less is known to be ready; " + s.ReadyDespite[0]
+		return "yes (/serving), because no gateway that lacks less is known to be ready; " + s.ReadyDespite[0]
 	case s.Ready:
 		for _, t := range s.Trees {
 			if state := diagnosis.TreeState(s, findings, t); state.Label != diagnosis.Current {
-				return fmt.Sprintf("yes (/readyz), this gateway may serve; tree %s: %s", t.Name, state.Label)
+				return fmt.Sprintf("yes (/serving), this gateway may serve; tree %s: %s", t.Name, state.Label)
 			}
 		}
 		if !s.Quorum {
-			return "yes (/readyz), this gateway may serve; without a quorum it cannot know whether its files are current"
+			return "yes (/serving), this gateway may serve; without a quorum it cannot know whether its files are current"
 		}
-		return "yes (/readyz), this gateway may serve; its files are current"
+		return "yes (/serving), this gateway may serve; its files are current"
 	case len(s.Unready) == 0:
 		return ""
 	}
-	line := "NO (/readyz), load balancers should not use this gateway: " + diagnosis.InStatus(s.Unready[0])
+	line := "NO (/serving), load balancers should not use this gateway: " + diagnosis.InStatus(s.Unready[0])
 	if more := len(s.Unready) - 1; more > 0 {
 		line += fmt.Sprintf("; and %s", text.Plural(more, "more reason"))
 	}

@@ -30,6 +30,9 @@ const (
 	// `/readyz` answers 503, so load balancers send no traffic
 	// Remedy: [End the cause](../troubleshooting.md#a-node-is-not-ready) that the finding names.
 	NotReady Code = "not-ready"
+	// none of several gateways gets traffic, because each is drained, stopped or not ready
+	// Remedy: End a drain with `gatesync drain --undo --all`, or end the cause that another finding names.
+	NoTraffic Code = "no-traffic"
 	// the URL or the header of a load balancer's check cannot be used, so the node estimates that balancer's times
 	// Remedy: [Correct the check](../balancers.md#tell-gatesync-how-your-balancer-works).
 	CheckMalformed Code = "check-malformed"
@@ -360,6 +363,7 @@ var table = map[Code]Traits{
 	LowMemory:              {Scope: Shared},
 	ReadingLog:             {Scope: Local},
 	NotReady:               {Scope: Local, Label: "not ready", Alert: "GatesyncNotReady"},
+	NoTraffic:              {Scope: OfCluster},
 	ReadyDespiteHold:       {Scope: Local, Label: "serves, lacks files"},
 	ContentLost:            {Scope: Shared, Alert: "GatesyncContentLost"},
 	ContentDamaged:         {Scope: Local},

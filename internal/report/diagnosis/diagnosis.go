@@ -50,6 +50,7 @@ func Diagnose(s status.Status, now time.Time) []Finding {
 	d.balancers()
 	if s.Node.Role != RoleRemoved { // otherwise its view of the others is old
 		d.members()
+		d.traffic()
 	}
 	d.cluster()
 	d.certificates()

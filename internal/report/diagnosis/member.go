@@ -77,7 +77,7 @@ func (d *diagnoser) reportsOf(m status.MemberStatus) {
 		add(MemberStuck, Problem, showStatus, "is stuck", m.Stuck...)
 	}
 	if m.Unready != "" && !HasTurn(d.status, m.Name) {
-		add(MemberNotReady, Warning, showStatus, "is not ready, so its /readyz answers 503", m.Unready)
+		add(MemberNotReady, Warning, showStatus, "is not ready, so its /serving answers 503", UnreadyOf(m))
 	}
 	if m.ReadyLacking > 0 {
 		add(MemberReadyDespiteHold, Warning, showHeld, staysReady, "It lacks "+text.Plural(m.ReadyLacking, "path")+" of the cluster.")
@@ -91,6 +91,11 @@ func (d *diagnoser) reportsOf(m status.MemberStatus) {
 	if m.Conflicts > m.RoutineCopies {
 		add(MemberConflicts, Warning, showConflict, "has "+text.Plural(m.Conflicts-m.RoutineCopies, "edit")+" that lost a conflict")
 	}
+}
+
+// UnreadyOf returns why a member gets no traffic, for a reader on another node.
+func UnreadyOf(m status.MemberStatus) string {
+	return strings.Replace(m.Unready, "this node ", text.Name(m.Name)+" ", 1)
 }
 
 func (d *diagnoser) missingContent(m status.MemberStatus) {

@@ -108,7 +108,7 @@ func (d *diagnoser) readiness() {
 	isUnready := !d.status.Ready && len(d.status.Unready) > 0 // older daemons report neither
 	if why := d.status.Unready; isUnready && !HasTurn(d.status, d.status.Node.Name) {
 		d.add(Finding{
-			Code: NotReady, Severity: Warning, Title: "this node is not ready, so /readyz answers 503",
+			Code: NotReady, Severity: Warning, Title: "this node is not ready, so /serving answers 503",
 			Detail: strings.Join(lists.Map(why, InStatus), "\n"),
 		})
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/rollout/serving"
 	"github.com/gatesync/gatesync/node/status"
@@ -95,24 +94,4 @@ func TreeState(s status.Status, findings []Finding, t status.TreeStatus) State {
 		return State{Warning, "catching up"}
 	}
 	return State{Label: Current}
-}
-
-// OtherGateways returns the other members that can take requests. If a hook tells about this node's gateway,
-// a live member without one is only a copy, as for a pipeline.
-func OtherGateways(s status.Status) []status.MemberStatus {
-	isTold := slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.ID == s.Node.ID && m.Gateway != "" })
-	return lists.Filter(s.Members, func(m status.MemberStatus) bool {
-		isCopy := isTold && m.Alive && m.Gateway == ""
-		return m.ID != s.Node.ID && !m.Witness && m.Role != "witness" && !isCopy
-	})
-}
-
-// LastReadyGateway reports whether this node is a ready gateway, and knows no other one.
-func LastReadyGateway(s status.Status) bool {
-	isAbsent := func(m status.MemberStatus) bool {
-		return serving.Condition(m.Gateway) == serving.Stopped || serving.Condition(m.Gateway) == serving.Starting
-	}
-	isOwnAbsent := slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.ID == s.Node.ID && isAbsent(m) })
-	hasTraffic := func(m status.MemberStatus) bool { return m.Alive && m.Unready == "" && !isAbsent(m) }
-	return s.Ready && len(s.Trees) > 0 && !isOwnAbsent && !slices.ContainsFunc(OtherGateways(s), hasTraffic)
 }

@@ -63,7 +63,7 @@ func TestJudge(t *testing.T) {
 			change: func(s *status.Status) {
 				s.Trees[0].Conflicts, s.Members[1].Conflicts, s.Members[2].Unready = 1, 1, "files are missing"
 			},
-			want: Verdict{Level: Warning, Title: "gw-c is not ready, so its /readyz answers 503", Command: "gatesync status --node gw-c"},
+			want: Verdict{Level: Warning, Title: "gw-c is not ready, so its /serving answers 503", Command: "gatesync status --node gw-c"},
 		},
 		"no majority": {
 			change: func(s *status.Status) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -17,7 +18,7 @@ func (p Planner) drain(ctx context.Context, r Request) (Plan, error) {
 	}
 	on, undo := text.Name(node), r.Verb == "undrain"
 	plan := Plan{Title: "Drain " + on, Button: "Drain", Danger: !undo, Back: "/nodes", Fingerprint: fingerprint(r.Verb, node)}
-	plan.Effects = []string{"Load balancers send no new requests to " + on + ", because its /readyz answers 503. " +
+	plan.Effects = []string{"Load balancers send no new requests to " + on + ", because its /serving answers 503. " +
 		"The daemon keeps replicating. The drain lasts until you end it or the daemon restarts."}
 	said := on + " is drained."
 	if undo {
@@ -28,6 +29,10 @@ func (p Planner) drain(ctx context.Context, r Request) (Plan, error) {
 		_, err := daemon.Drain(ctx, &pb.DrainRequest{Stay: !undo, Undo: undo})
 		return Result{Text: said}, err
 	}
-	_, err = client.Status(ctx, daemon) // the preview fails if the node does not answer
-	return plan, err
+
+	now, err := client.Status(ctx, daemon) // the preview fails if the node does not answer
+	if err != nil || undo {
+		return plan, err
+	}
+	return plan, diagnosis.RefuseDrain(now)
 }

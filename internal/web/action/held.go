@@ -143,7 +143,8 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 				"Every file that it lacks is deleted on all nodes, so an empty directory deletes all files.", on, tree))
 		}
 	case "restore":
-		plan.Title, plan.Button = fmt.Sprintf("Discard %s on %s", count, on), "Discard on "+on
+		plan.Title = RestoreLabel(node, len(items), deletions)
+		plan.Button = plan.Title
 		plan.Effects = []string{fmt.Sprintf("%s gets the cluster's files back, and saves its own content as copies. "+
 			"The other nodes do not change.", on)}
 	default:
@@ -154,6 +155,14 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 		plan.Effects = append(plan.Effects, "Held in "+heldBy(items[0])+".")
 	}
 	return plan
+}
+
+// RestoreLabel names what `restore` does to some held changes of a node, of which some are deletions.
+func RestoreLabel(node string, changes, deletions int) string {
+	if changes == deletions {
+		return fmt.Sprintf("Restore %s on %s", text.Plural(changes, "file"), text.Name(node))
+	}
+	return fmt.Sprintf("Discard %s on %s", text.Plural(changes, "held change"), text.Name(node))
 }
 
 func heldBy(it *pb.HeldItem) string {
@@ -198,8 +207,10 @@ func resolve(ctx context.Context, daemon pb.LocalClient, verb, node string, name
 			}
 		}
 	}
-	done := map[string]string{"approve": "Approved", "restore": "Discarded the changes of", "retry": "Retried"}[verb]
-	said := fmt.Sprintf("%s %s on %s.", done, text.Plural(resolved, "path"), text.Name(node))
+	done := map[string]string{
+		"approve": "Approved %s on %s.", "restore": "Put the cluster's version of %s back on %s.", "retry": "Retried %s on %s.",
+	}
+	said := fmt.Sprintf(done[verb], text.Plural(resolved, "path"), text.Name(node))
 	for _, hooks := range again {
 		said += " Started again in " + hooks + "."
 	}

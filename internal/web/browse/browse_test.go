@@ -118,12 +118,25 @@ func TestHistoryOfAFileReachesBehindItsDeletion(t *testing.T) {
 	}
 }
 
+func TestAPairMarksWhatHasChanged(t *testing.T) {
+	for _, c := range []struct{ was, is, wasMark, isMark string }{
+		{`limit="100" ü`, `limit="250" ü`, "10", "25"},
+		{"größe", "grüße", "ö", "ü"},
+		{"aa", "aaa", "", "a"},
+	} {
+		p := Compare("p", file(c.was+"\n"), file(c.is+"\n")).Pairs()[0]
+		if was, is := p.Old.Text[p.Old.From:p.Old.To], p.New.Text[p.New.From:p.New.To]; was != c.wasMark || is != c.isMark {
+			t.Errorf("%+v has the marks %q and %q", c, was, is)
+		}
+	}
+}
+
 func TestCompare(t *testing.T) {
 	same := strings.Repeat("s\n", 9)
 	d := Compare("p", file(same+"-- old\n"), file(same+"new\u202e\xff\nmore\n"))
 	want := []Line{
-		{Kind: "gap"}, {"same", 7, 7, "s"}, {"same", 8, 8, "s"}, {"same", 9, 9, "s"},
-		{"removed", 10, 0, "-- old"}, {"added", 0, 10, `new\u202e\xff`}, {"added", 0, 11, "more"},
+		{Kind: "gap"}, {"same", 7, 7, "s", 0, 0}, {"same", 8, 8, "s", 0, 0}, {"same", 9, 9, "s", 0, 0},
+		{"removed", 10, 0, "-- old", 0, 0}, {"added", 0, 10, `new\u202e\xff`, 0, 0}, {"added", 0, 11, "more", 0, 0},
 	}
 	if !slices.Equal(d.Lines, want) {
 		t.Errorf("lines: %+v", d.Lines)

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -34,6 +35,7 @@ type Line struct {
 	Kind     string // same, added, removed; gap between two parts of the file; remark about the line above
 	Old, New int    // its numbers; 0 where it has none
 	Text     string // without invisible characters
+	From, To int    // Text[From:To] differs from the other line of a Pair; To is 0 if no part is marked
 }
 
 // Compare describes how two entries at a path differ.
@@ -162,7 +164,33 @@ func (d Diff) Pairs() (rows []Pair) {
 			free = len(rows)
 		}
 	}
-	return rows
+	return lists.Map(rows, Pair.marked)
+}
+
+// marked marks what lies between the common beginning and the common end of a replaced line and its successor.
+func (p Pair) marked() Pair {
+	if p.Old.Kind != "removed" || p.New.Kind != "added" {
+		return p
+	}
+
+	was, is := []rune(p.Old.Text), []rune(p.New.Text)
+	shorter := min(len(was), len(is))
+	head, tail := 0, 0
+	for head < shorter && was[head] == is[head] {
+		head++
+	}
+	for head+tail < shorter && was[len(was)-1-tail] == is[len(is)-1-tail] {
+		tail++
+	}
+
+	if head+tail == 0 { // a mark on all of both would say nothing
+		return p
+	}
+
+	from, tailBytes := len(string(was[:head])), len(string(was[len(was)-tail:]))
+	p.Old.From, p.Old.To = from, len(p.Old.Text)-tailBytes
+	p.New.From, p.New.To = from, len(p.New.Text)-tailBytes
+	return p
 }
 
 // side reads the content of an entry.

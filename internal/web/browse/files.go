@@ -4,7 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/nearest"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -24,6 +27,8 @@ type Item struct {
 type Listing struct {
 	Items  []Item
 	Paging Paging
+	// Nearest is the name that was probably meant by a search without a result. It may be "".
+	Nearest string
 }
 
 func (b Browser) folder(tree string, dir manifest.Path) (*manifest.Manifest, error) {
@@ -73,8 +78,8 @@ func (b Browser) List(tree string, dir manifest.Path, page int) (Listing, error)
 	return l, nil
 }
 
-// Search returns the entries below a folder whose paths have all words of a query, in any case.
-// Without a tree, it searches all trees.
+// Search returns the entries below a folder whose paths have all words of a query, in any case, and the files of
+// the API with that name. Without a tree, it searches all trees.
 func (b Browser) Search(tree string, dir manifest.Path, query string, page int) (Listing, error) {
 	trees := []string{tree}
 	if tree == "" {
@@ -92,9 +97,10 @@ func (b Browser) Search(tree string, dir manifest.Path, query string, page int) 
 		if manifests[i], err = b.folder(name, dir); err != nil {
 			return Listing{}, err
 		}
+		named := b.FilesOfAPI(name, query)
 		manifests[i].Under(dir, func(p manifest.Path, _ manifest.Node) bool {
 			lower := strings.ToLower(string(p))
-			if !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(lower, w) }) {
+			if named[p] || !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(lower, w) }) {
 				found = append(found, match{i, p})
 			}
 			return true
@@ -105,5 +111,36 @@ func (b Browser) Search(tree string, dir manifest.Path, query string, page int) 
 		n, _ := manifests[f.tree].Get(f.path)
 		l.Items = append(l.Items, Item{Tree: trees[f.tree], Path: f.path, Node: n})
 	}
+	if len(found) == 0 {
+		l.Nearest = nearestName(manifests, dir, query)
+	}
 	return l, nil
+}
+
+// FilesOfAPI returns the files that the APIs with a name have or can have in a tree.
+func (b Browser) FilesOfAPI(tree, name string) map[manifest.Path]bool {
+	view, isKnown := b.View(tree)
+	if !isKnown || name == "" {
+		return nil
+	}
+
+	var files []manifest.Path
+	for p := range view.Manifest.All {
+		if kinds.IsNamed(p, name) {
+			files = append(files, p)
+			files = append(files, kinds.PossibleParts(p)...)
+		}
+	}
+	return lists.Set(files)
+}
+
+func nearestName(manifests []*manifest.Manifest, dir manifest.Path, typed string) string {
+	var names []string
+	for _, m := range manifests {
+		m.Under(dir, func(p manifest.Path, _ manifest.Node) bool {
+			names = append(names, kinds.AllNamesOf(p)...)
+			return true
+		})
+	}
+	return nearest.Word(typed, names)
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/report/overview"
+	"github.com/gatesync/gatesync/internal/web/action"
 )
 
 // pathActions returns the actions that can succeed for one held path.
@@ -14,14 +15,24 @@ func pathActions(guard, why string) []string {
 	return overview.ActionsFor(guard, why)
 }
 
-// buttonLabel names an action for one held path, or for all of a tree.
-func buttonLabel(action string, all bool) string {
-	label, where := strings.ToUpper(action[:1])+action[1:], ""
-	if action == "restore" {
-		label, where = "Discard", " here"
+// pathButton names an action for one held path of a node.
+func pathButton(verb, node, change string) string {
+	d := decision{Paths: 1}
+	if change == "delete" {
+		d.Deletions = 1
 	}
-	if all {
-		label += " all"
+	return d.Button(verb, node)
+}
+
+// Button names an action for all paths of the decision.
+func (d decision) Button(verb, node string) string {
+	if verb == "restore" {
+		return action.RestoreLabel(node, d.Paths, d.Deletions)
 	}
-	return label + where
+
+	label := strings.ToUpper(verb[:1]) + verb[1:]
+	if d.Paths > 1 {
+		return label + " all"
+	}
+	return label
 }

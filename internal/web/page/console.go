@@ -24,6 +24,7 @@ type Console struct {
 	sessions *session.Store
 	planner  action.Planner
 	template *template.Template
+	outcomes outcomes
 }
 
 // NewConsole returns the console of the node self. daemon returns a client of a node's daemon.
@@ -43,6 +44,7 @@ func (c *Console) Handler(views http.Handler) http.Handler {
 	signedIn.Handle("/", views)
 	signedIn.HandleFunc("GET /act/{verb}", c.preview)
 	signedIn.Handle("POST /act/{verb}", http.NewCrossOriginProtection().Handler(http.HandlerFunc(c.confirm)))
+	signedIn.Handle("POST /sign-out", http.NewCrossOriginProtection().Handler(http.HandlerFunc(c.signOut)))
 
 	mux := http.NewServeMux()
 	mux.Handle("/", views)
@@ -68,6 +70,30 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) {
 	})
 	c.page.setHeaders(w)
 	http.Redirect(w, r, sessionPath(s.ID)+"/", http.StatusSeeOther)
+}
+
+// signOut ends the session of a request, and leads to the plain page.
+func (c *Console) signOut(w http.ResponseWriter, r *http.Request) {
+	s, isOwn := sessionOfForm(w, r)
+	if !isOwn {
+		return
+	}
+
+	c.sessions.End(s.ID)
+	c.page.setHeaders(w)
+	w.Header().Set("Location", "../../") // an absolute path would stay below that of the session
+	w.WriteHeader(http.StatusSeeOther)
+}
+
+// sessionOfForm returns the session that has made the form of a request. Without one, it answers the request and reports false.
+func sessionOfForm(w http.ResponseWriter, r *http.Request) (signedIn, bool) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxFormSize)
+	s, ok := signedInWith(r)
+	if !ok || !equal(r.PostFormValue("token"), s.FormToken) {
+		http.Error(w, "Nothing was done, because this form is not from your session. Open the preview again.", http.StatusForbidden)
+		return signedIn{}, false
+	}
+	return s, true
 }
 
 // find returns the session of a request. It tries each cookie, because a server on another port can

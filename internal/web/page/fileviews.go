@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -194,7 +195,13 @@ func (v *visit) history(context.Context) (string, any, error) {
 	}
 	d := historyView{visit: v, Tree: v.query.Get("tree"), Path: strings.TrimSpace(v.query.Get("path")), Trees: v.browser.Trees()}
 	part, takenBackBy := strings.ToLower(d.Path), map[manifest.Revision]manifest.Revision{}
-	matches := func(ch manifest.Committed) bool { return strings.Contains("/"+strings.ToLower(string(ch.Path)), part) }
+	named := map[manifest.Path]bool{}
+	for _, tree := range d.Trees {
+		maps.Copy(named, v.browser.FilesOfAPI(tree, d.Path))
+	}
+	matches := func(ch manifest.Committed) bool {
+		return named[ch.Path] || strings.Contains("/"+strings.ToLower(string(ch.Path)), part)
+	}
 	for c := range v.browser.Commits(d.Tree, 0) { // a revision of an earlier page may have taken one back
 		if c.TakesBack != 0 {
 			for _, ch := range c.Changes {

@@ -32,7 +32,7 @@ func TestHistoryNamesMarksAndFiltersChanges(t *testing.T) {
 	}
 	h := viewsOf(c, false)
 	expectView(t, h, "/history?path=ORDERS", "other", "5 unhealthy takes back 4 ~ "+ordersPath, "/history?path=ORDERS&from=4")
-	expectView(t, h, "/history?path=ORDERS&from=4", "Revision 3", "taken back by 5 --no-check ~ "+ordersPath+" 1970-01-02 00:00:00 UTC")
+	expectView(t, h, "/history?path=ORDERS&from=4", "Revision 3", "taken back by 5 --no-check ~ "+ordersPath+" gw2 · 1970-01-02 00:00:00 UTC")
 	expectView(t, h, "/history?path=nothing", "Revision", "no such revision")
 }
 

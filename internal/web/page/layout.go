@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/internal/report/overview"
+	"github.com/gatesync/gatesync/internal/web/session"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/syncer/repair"
 )
@@ -39,8 +40,10 @@ func Templates(markup string) *template.Template {
 		"link": link, "plain": plain, "ago": ago, "verb": verb, "rolloutLevel": rolloutLevel, "heldActions": pathActions,
 		"revision": revisionText, "unix": func(ns int64) time.Time { return time.Unix(0, ns) },
 		"role": diagnosis.RoleName, "revisions": diagnosis.Span,
-		"button": buttonLabel, "sections": diagnosis.Sections, "isConflict": repair.IsConflict, "copies": text.SavedCopies,
+		"button": pathButton, "sections": diagnosis.Sections, "isConflict": repair.IsConflict, "copies": text.SavedCopies,
 		"tabs": tabs, "sameText": strings.EqualFold,
+		"whole":  text.Path, // two long names may differ only in their middle
+		"exact":  func(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" },
 		"styles": func() template.CSS { return template.CSS(styles) }, //nolint:gosec // an embedded file
 		"script": func() template.JS { return template.JS(script) },   //nolint:gosec // an embedded file
 	}).Parse(layout + markup))
@@ -56,11 +59,13 @@ func (p *Page) Layout(w http.ResponseWriter, r *http.Request, s Screen) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+	visitor, _ := signedInWith(r)
 	frame := struct {
 		Screen
-		Node *status.NodeStatus
-		Body template.HTML
-	}{s, p.node.Load(), template.HTML(body.String())} //nolint:gosec // our own templates
+		Node    *status.NodeStatus
+		Session session.Session // zero without one
+		Body    template.HTML
+	}{s, p.node.Load(), visitor.Session, template.HTML(body.String())} //nolint:gosec // our own templates
 	if err := p.template.ExecuteTemplate(&whole, "layout", frame); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return

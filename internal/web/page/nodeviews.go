@@ -24,6 +24,11 @@ const (
 // adviser lets a view show the messages of other nodes. The zero value changes no message.
 type adviser struct{ status status.Status }
 
+func (v *visit) newAdviser(ctx context.Context) adviser {
+	s, _ := v.node.Status(ctx) // without it, the messages stay as they are
+	return adviser{s}
+}
+
 // Advise returns a message of a node with its commands as they are typed on this one.
 func (a adviser) Advise(node, message string) string {
 	return diagnosis.MemberText(a.status, node, message)
@@ -111,7 +116,7 @@ func traffic(s status.Status, m status.MemberStatus, trees []*pb.TreeState) (ove
 	case self:
 		return overview.State{Level: overview.Well, Says: "gets traffic"}, s.ReadyDespite
 	case m.Unready != "":
-		return overview.State{Level: overview.Problem, Says: "gets no traffic"}, []string{m.Unready}
+		return overview.State{Level: overview.Problem, Says: "gets no traffic"}, []string{diagnosis.UnreadyOf(m)}
 	case !slices.ContainsFunc(trees, func(t *pb.TreeState) bool { return t.GetGateway() != nil }):
 		return overview.State{Level: "note", Says: "traffic unknown"}, []string{"the node does not report the state of its gateway"}
 	case m.ReadyLacking > 0:
@@ -142,6 +147,7 @@ func rolloutLevel(state string) overview.Level {
 // surveyView is a list of each node that has something.
 type surveyView[T any] struct {
 	*visit
+	adviser
 	Only  string // the node that was asked alone
 	Lists []nodeList[T]
 	Down  []string
@@ -176,12 +182,13 @@ func (v *visit) conflicts(ctx context.Context) (string, any, error) {
 // editView shows a saved copy or a held change.
 type editView struct {
 	*visit
+	adviser
 	browse.Edit
 	Diff *browse.Diff // only for an operator
 }
 
 func (v *visit) edit(ctx context.Context, title string, e browse.Edit, err error) (string, any, error) {
-	d := editView{visit: v, Edit: e}
+	d := editView{visit: v, adviser: v.newAdviser(ctx), Edit: e}
 	if err == nil && v.Operator {
 		d.Diff = new(v.browser.EditDiff(ctx, e))
 	}
@@ -200,14 +207,15 @@ func (v *visit) heldEdit(ctx context.Context) (string, any, error) {
 
 // decision has the actions that apply to all held paths of a tree.
 type decision struct {
-	Tree    string
-	Paths   int
-	Actions []string
+	Tree             string
+	Paths, Deletions int
+	Actions          []string
 }
 
 func (v *visit) held(ctx context.Context) (string, any, error) {
 	s, err := v.browser.AllHeld(ctx, v.query.Get("node"), v.page())
 	d := listsOf(v, s)
+	d.adviser = v.newAdviser(ctx)
 	for i, a := range s.Answers {
 		d.Lists[i].Decisions = decisions(a.Items)
 	}
@@ -226,6 +234,9 @@ func decisions(items []*pb.HeldItem) (out []decision) {
 		}
 		d := &out[len(out)-1]
 		d.Paths++
+		if item.GetChange() == "delete" {
+			d.Deletions++
+		}
 		imported := repair.ParseReason(item.GetWhy()).Import // a node refuses to discard a whole first import
 		for _, a := range actions {
 			if (a != "restore" || !imported) && !slices.Contains(d.Actions, a) {

@@ -177,6 +177,7 @@ func (p *Page) current(ctx context.Context) (map[string]template.HTML, error) {
 // facts is the data of the templates.
 type facts struct {
 	*overview.Overview
+	adviser
 	Picture picture
 	Charts  []chart
 
@@ -194,7 +195,7 @@ func (f facts) About(finding status.Finding) facts {
 
 // render returns the inside of each part.
 func (p *Page) render(ctx context.Context, o *overview.Overview, b browse.Browser) (map[string]template.HTML, error) {
-	data := facts{Overview: o, Picture: draw(o), Charts: charts(o.LastHour())}
+	data := facts{Overview: o, adviser: adviser{o.Status}, Picture: draw(o), Charts: charts(o.LastHour())}
 	if p.source != nil && o.Verdict.Level != overview.Well {
 		ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 		defer cancel()

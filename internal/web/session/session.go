@@ -90,6 +90,13 @@ func (s *Store) Find(id, secret, host string) (Session, bool) {
 	return e.Session, true
 }
 
+// End ends one session.
+func (s *Store) End(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.entries, id)
+}
+
 // EndAll ends all sessions and links, and returns their number.
 func (s *Store) EndAll() int {
 	s.mu.Lock()

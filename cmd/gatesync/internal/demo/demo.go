@@ -41,7 +41,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	if o.Keep {
 		d.printf("\nthe nodes continue to run; try them from another terminal:")
 		for _, n := range d.nodes {
-			d.printf("  %s: %s", n.name, n.tree)
+			s, err := d.status(ctx, n)
+			if err != nil {
+				return err
+			}
+			d.printf("  %s: %s, with its page at http://%s/", n.name, n.tree, s.HTTP)
 		}
 		d.printf("  gatesync status --data-dir %s --watch\npress Ctrl-C to stop them and remove everything", d.nodes[0].data)
 		<-ctx.Done()

@@ -1,0 +1,64 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/rollout/serving"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// This file tells which gateways get traffic.
+
+// OtherGateways returns the other members that can take requests. If a hook tells about this node's gateway,
+// a live member without one is only a copy, as for a pipeline.
+func OtherGateways(s status.Status) []status.MemberStatus {
+	isTold := slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.ID == s.Node.ID && m.Gateway != "" })
+	return lists.Filter(s.Members, func(m status.MemberStatus) bool {
+		isCopy := isTold && m.Alive && m.Gateway == ""
+		return m.ID != s.Node.ID && !m.Witness && m.Role != "witness" && !isCopy
+	})
+}
+
+func isAbsent(m status.MemberStatus) bool {
+	return serving.Condition(m.Gateway) == serving.Stopped || serving.Condition(m.Gateway) == serving.Starting
+}
+
+func hasTraffic(m status.MemberStatus) bool { return m.Alive && m.Unready == "" && !isAbsent(m) }
+
+func hasOwnTraffic(s status.Status) bool {
+	isOwnAbsent := slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.ID == s.Node.ID && isAbsent(m) })
+	return s.Ready && len(s.Trees) > 0 && !isOwnAbsent
+}
+
+// LastReadyGateway reports whether this node is a ready gateway, and knows no other one.
+func LastReadyGateway(s status.Status) bool {
+	return hasOwnTraffic(s) && !slices.ContainsFunc(OtherGateways(s), hasTraffic)
+}
+
+// RefuseDrain returns an error if the cluster has several gateways, and only that of this node has traffic.
+func RefuseDrain(s status.Status) error {
+	others := lists.Map(OtherGateways(s), func(m status.MemberStatus) string { return m.Name })
+	if len(others) == 0 || !LastReadyGateway(s) {
+		return nil
+	}
+	return fmt.Errorf("%s was not drained, because it is the last gateway that has traffic: bring %s back first, or run "+
+		"`gatesync drain` with --force", s.Node.Name, strings.Join(others, " or "))
+}
+
+// traffic reports that none of several gateways gets requests. A member that is silent has its own finding, and may serve.
+func (d *diagnoser) traffic() {
+	others := OtherGateways(d.status)
+	gateways := len(others) + min(len(d.status.Trees), 1)
+	mayServe := func(m status.MemberStatus) bool { return !m.Alive || hasTraffic(m) }
+	if gateways < 2 || !d.status.CaughtUp || hasOwnTraffic(d.status) || slices.ContainsFunc(others, mayServe) {
+		return
+	}
+
+	d.add(Finding{
+		Code: NoTraffic, Severity: Problem, Title: "no gateway has traffic",
+		Detail: "Each one answers 503 at /serving, so a load balancer without a fallback fails every request.",
+	})
+}
