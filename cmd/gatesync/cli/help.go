@@ -91,7 +91,7 @@ Set up the first machine, and invite the next:
 		{"setup", "Set-up", commands{
 			a.initCmd(), a.joinCmd(), a.asDaemon(a.runCmd()), a.secretCmd(), a.probeCmd(), a.versionCmd(), a.hookServiceCmd(),
 		}, `
-Set up each machine with up, which does the work of init, join and run:
+Set up each machine with up:
 ` + firstSteps()},
 		{"settings", "Settings", commands{withList(a.rulesCmd), a.configCmd(), withList(a.treesCmd), a.presetCmd(), a.notifyCmd()}, `
 Rules count on all nodes. Keep a file different on each machine:
@@ -100,9 +100,13 @@ Settings, such as hooks and directories, belong to one node:
   gatesync config set trees.server.hooks.health http://127.0.0.1:8280/ping
   gatesync trees add certs=/etc/gateway/certs`},
 		{"history", "History", commands{a.showCmd(), a.diffCmd(), a.catCmd(), a.rollbackCmd(), a.materializeCmd(), a.actionsCmd()}, `
-Find a bad change, and revert it on all machines:
-  gatesync log -p -n 3
-  gatesync revert 1234`},
+Find a bad change of an API, and undo that revision on all machines:
+  gatesync log -p Orders
+  gatesync revert 1234
+Give an API the files that it had at a revision, and undo all its later changes:
+  gatesync rollback 1200 Orders
+A change that never left its machine is no revision. Discard it there:
+  gatesync restore`},
 		{"releases", "Releases", commands{a.deployCmd(), a.rolloutCmd(), a.retryCmd(), a.lockCmd()}, `
 Release a CAR in place of its earlier version:
   gatesync publish --place orders_1.0.1.car
@@ -115,7 +119,10 @@ Renew certificates on one machine at a time:
 		{"maintenance", "Maintenance", commands{a.drainCmd(), a.holdCmd(), a.moveCmd(), a.verifyCmd(), a.resyncCmd(), a.topCmd()}, `
 Take a gateway out of the load balancer while you work on it, and put it back:
   gatesync drain --stay
-  gatesync drain --undo`},
+  gatesync drain --undo
+Pin a tree, so that one machine takes no new revision, and release it:
+  gatesync hold server
+  gatesync hold --end server`},
 		{"members", "Members", commands{
 			withList(a.membersCmd), a.leaveCmd(), a.removeCmd(), a.promoteCmd(), a.demoteCmd(), a.transferCmd(), a.rotateCACmd(),
 		}, `
@@ -151,6 +158,7 @@ func addCommands(root *cobra.Command, topics []topic) {
 	usual := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		if cmd.HasParent() {
+			hideOverlaps(root)
 			usual(cmd, args)
 		} else {
 			fmt.Fprint(cmd.OutOrStdout(), firstScreen())
@@ -209,6 +217,7 @@ func helpCmd(topics []topic) *cobra.Command {
 }
 
 func writeHelp(root *cobra.Command, topics []topic, args []string) error {
+	hideOverlaps(root)
 	w, asked := root.OutOrStdout(), strings.Join(args, " ")
 	switch asked {
 	case "all":

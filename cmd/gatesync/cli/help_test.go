@@ -39,7 +39,12 @@ func TestManualOfCommands(t *testing.T) {
 		}
 		b.WriteString("\n")
 	}
-	b.WriteString("## Exit codes\n\n| code | meaning |\n|---|---|\n")
+	b.WriteString("## Other ways\n\nThe help leaves these out, because it shows one way for each task. They work all the same.\n\n")
+	b.WriteString("| command or flag | the help shows |\n|---|---|\n")
+	for _, o := range overlaps() {
+		fmt.Fprintf(&b, "| `%s%s` | `%s` |\n", o.command, optional(" --%s", o.flag), o.instead)
+	}
+	b.WriteString("\n## Exit codes\n\n| code | meaning |\n|---|---|\n")
 	for code, meaning := range exitMeanings() {
 		fmt.Fprintf(&b, "| %d | %s |\n", code, meaning)
 	}
@@ -61,6 +66,7 @@ func TestHelpFitsOnOneScreen(t *testing.T) {
 
 func TestHelpLeadsToEveryCommand(t *testing.T) {
 	root, topics := allTopics()
+	hideOverlaps(root)
 	all := run(t, "help", "all").out
 	for i, topic := range topics {
 		r := run(t, "help", topic.name)
@@ -79,6 +85,27 @@ func TestHelpLeadsToEveryCommand(t *testing.T) {
 	}
 	if r := run(t, "help", "exit-codes"); r.code != 0 || !strings.Contains(r.out, "5  no quorum") {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestOverlapsWorkAndAreNotOffered(t *testing.T) {
+	for _, o := range overlaps() {
+		words := strings.Fields(o.command)
+		own := run(t, append(words, "-h")...)
+		if own.code != 0 || !strings.Contains(own.out, "gatesync "+o.command) {
+			t.Errorf("%s has no help of its own: %+v", o.command, own)
+		}
+
+		list, row := run(t, "help", "all").out, "\n  "+words[0]+" "
+		if len(words) > 1 {
+			list, row = run(t, words[0], "-h").out, "\n  "+words[1]+" "
+		}
+		if o.flag != "" {
+			list, row = own.out, "  --"+o.flag+" "
+		}
+		if strings.Contains(list, row) {
+			t.Errorf("the help offers %+v:\n%s", o, list)
+		}
 	}
 }
 
