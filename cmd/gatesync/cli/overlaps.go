@@ -17,14 +17,12 @@ func overlaps() []overlap {
 		{command: "init", instead: "up"},
 		{command: "join", instead: "up"},
 		{command: "run", instead: "up"},
-		{command: "show", instead: "log -p"},
 		{command: "top", instead: "status --watch"},
 		{command: "held list", instead: "held"},
 		{command: "members list", instead: "members"},
 		{command: "rules list", instead: "rules"},
 		{command: "trees list", instead: "trees"},
 		{command: "conflicts list", instead: "conflicts"},
-		{command: "held", flag: "all-nodes", instead: "held --all"},
 		{command: "hold", flag: "tree", instead: "hold TREE"},
 	}
 }
