@@ -19,7 +19,7 @@ import (
 // Advise names the harmful settings of each Host whose appBase is the tree, and says why a WAR would not be confirmed.
 func (Gateway) Advise(_ context.Context, m system.Machine, t config.Tree) []kind.Advice {
 	tomcat := findInstallation(m, []string{t.Link, t.Path}, installation{})
-	advice := append(adviceAbout(t.Path, tomcat.conf.hosts, tomcat.base), adviceAboutNamesakes(t)...)
+	advice := append(adviceAbout(t.Path, tomcat.conf.allHosts(), tomcat.base), adviceAboutNamesakes(t)...)
 	if t.Hooks.HealthAfter == 0 {
 		return advice
 	}

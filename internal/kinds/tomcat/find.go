@@ -106,6 +106,11 @@ func (Gateway) Find(ctx context.Context, m system.Machine, dir string, o kind.Op
 		return kind.Plan{}, fmt.Errorf("%s: %w", file, err)
 	}
 	f.appBase = system.Resolved(system.Absolute(base, f.conf.host.AppBase))
+	if strings.HasPrefix(system.Resolved(base)+"/", strings.TrimSuffix(f.appBase, "/")+"/") {
+		return kind.Plan{}, fmt.Errorf("%s: the appBase %q is the directory %s, which has Tomcat's own settings and logs: "+
+			`set appBase="webapps" on the Host, or name the directory of your applications with --tree in place of --gateway`,
+			file, f.conf.host.AppBase, f.appBase)
+	}
 	if filepath.Dir(f.appBase) == system.Resolved(base) { // base may be a link that an upgrade switches
 		f.appBase = filepath.Join(base, filepath.Base(f.appBase))
 	}
@@ -146,13 +151,13 @@ func plan(f facts, o kind.Options) kind.Plan {
 	if ignored, err := regexp.MatchString("^(?:"+f.conf.host.DeployIgnore+")$", string(manifest.MarkerDir)); err == nil && !ignored {
 		p.Warn(`Tomcat would deploy the directory .gatesync as an application: set deployIgnore="\.gatesync" on the Host in %s`, file)
 	}
-	for _, advice := range adviceAbout(p.Trees[0].Path, f.conf.hosts, f.base) {
+	for _, advice := range adviceAbout(p.Trees[0].Path, f.conf.allHosts(), f.base) {
 		p.Warn("%s: %s", advice.What, advice.Remedy)
 	}
 	for _, advice := range adviceAboutNamesakes(p.Trees[0]) {
 		p.Warn("%s: unless you have done so, run `%s`", advice.What, advice.Command)
 	}
-	if len(f.conf.hosts) > 1 {
+	if f.conf.hasOtherHosts {
 		p.Note("only the appBase of the Host %s is replicated; add those of other hosts with --tree", f.conf.host.Name)
 	}
 	return p

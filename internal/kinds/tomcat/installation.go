@@ -72,8 +72,11 @@ func (in installation) firstWithTree(m system.Machine, bases, paths []string) (i
 		}
 
 		hasTree := func(h virtualHost) bool { return isOneOf(system.Absolute(base, h.AppBase), paths) }
-		if host, ok := lists.Find(slices.Concat([]virtualHost{conf.host}, conf.hosts), hasTree); ok {
-			return newInstallation(base, l, conf, host), true
+		for _, s := range conf.services {
+			if host, ok := lists.Find(slices.Concat([]virtualHost{s.host}, s.hosts), hasTree); ok {
+				conf.service = s
+				return newInstallation(base, l, conf, host), true
+			}
 		}
 	}
 	return installation{}, false

@@ -3,6 +3,7 @@ package tomcat
 import (
 	"bytes"
 	"cmp"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,14 +27,21 @@ type virtualHost struct {
 	Contexts []declaredContext `xml:"Context"`
 }
 
+// UnmarshalXML gives the default only to a missing appBase. Tomcat takes an empty one for its base.
+func (h *virtualHost) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
+	type attributes virtualHost
+	h.AppBase = "webapps"
+	return d.DecodeElement((*attributes)(h), &start)
+}
+
 // declaredContext is the element Context in server.xml or in a descriptor. A descriptor's own name gives its path.
 type declaredContext struct {
 	Path    string `xml:"path,attr"`
 	DocBase string `xml:"docBase,attr"`
 }
 
-// serverConf is what gatesync needs of server.xml.
-type serverConf struct {
+// service is a Service of server.xml. Its Connectors reach only its own hosts.
+type service struct {
 	engine string
 	host   virtualHost // the default one
 	hosts  []virtualHost
@@ -41,6 +49,12 @@ type serverConf struct {
 	ajp    []string // the addresses of the others
 	// unknownPort is the port of a Connector for HTTP if it has a variable without a value, or else "".
 	unknownPort string
+}
+
+// serverConf is what gatesync needs of server.xml.
+type serverConf struct {
+	service            // that of the tree, or else the first
+	services []service // all that have a Host
 	// hasOtherHosts is set if any Service has a further Host, which writes to the same log.
 	hasOtherHosts bool
 	// lacksTrackers is set for Tomcat 7 and earlier, which unpack a WAR without a tracker.
@@ -63,55 +77,77 @@ type listener struct {
 // jasperListener is in the stock settings up to Tomcat 7. Later versions do not start with it.
 const jasperListener = "org.apache.catalina.core.JasperListener"
 
+// serviceElement is a Service as it is written.
+type serviceElement struct {
+	Connectors []connector `xml:"Connector"`
+	Engine     struct {
+		Name        string        `xml:"name,attr"`
+		DefaultHost string        `xml:"defaultHost,attr"`
+		Hosts       []virtualHost `xml:"Host"`
+	}
+}
+
 // parse reads server.xml.
 func parse(serverXML []byte, values variables) (conf serverConf, err error) {
 	var server struct {
-		PortOffset string     `xml:"portOffset,attr"`
-		Listeners  []listener `xml:"Listener"`
-		Services   []struct {
-			Connectors []connector `xml:"Connector"`
-			Engine     struct {
-				Name        string        `xml:"name,attr"`
-				DefaultHost string        `xml:"defaultHost,attr"`
-				Hosts       []virtualHost `xml:"Host"`
-			}
-		} `xml:"Service"`
+		PortOffset string           `xml:"portOffset,attr"`
+		Listeners  []listener       `xml:"Listener"`
+		Services   []serviceElement `xml:"Service"`
 	}
 	if err := xmlcheck.NewDecoder(bytes.NewReader(serverXML)).Decode(&server); err != nil {
 		return conf, err
 	}
-	if len(server.Services) == 0 || len(server.Services[0].Engine.Hosts) == 0 {
+
+	for _, element := range server.Services {
+		if len(element.Engine.Hosts) > 0 {
+			conf.services = append(conf.services, element.read(server.PortOffset, values))
+		}
+	}
+	if len(conf.services) == 0 {
 		return conf, errors.New("it has no Host")
 	}
 
+	conf.service = conf.services[0]
+	conf.hasOtherHosts = len(conf.allHosts()) > 1
+	conf.lacksTrackers = slices.Contains(server.Listeners, listener{Class: jasperListener})
+	if strings.Contains(conf.host.AppBase, "${") {
+		return conf, fmt.Errorf("the appBase %s has a variable whose value is unknown: start Tomcat, or name the directory with --tree",
+			conf.host.AppBase)
+	}
+	return conf, nil
+}
+
+// allHosts returns the hosts of each Service.
+func (c serverConf) allHosts() (hosts []virtualHost) {
+	for _, s := range c.services {
+		hosts = append(hosts, s.hosts...)
+	}
+	return hosts
+}
+
+// read expands the variables of a Service that has a Host.
+func (e serviceElement) read(portOffset string, values variables) service {
 	expand := values.expand
-	service := server.Services[0]
-	hosts := service.Engine.Hosts
+	hosts := e.Engine.Hosts
 	for i, h := range hosts {
 		hosts[i].Name = expand(h.Name)
 		hosts[i].DeployIgnore = expand(h.DeployIgnore)
-		hosts[i].AppBase = expand(cmp.Or(h.AppBase, "webapps"))
+		hosts[i].AppBase = expand(h.AppBase)
 		hosts[i].UndeployOld = expand(h.UndeployOld)
 		hosts[i].AutoDeploy = expand(h.AutoDeploy)
 		hosts[i].UnpackWARs = expand(h.UnpackWARs)
 		hosts[i].XMLBase = expand(h.XMLBase)
 	}
-	conf.engine = expand(cmp.Or(service.Engine.Name, "Catalina"))
-	conf.hasOtherHosts = len(hosts) > 1 || len(server.Services) > 1
-	conf.hosts = hosts
-	conf.lacksTrackers = slices.Contains(server.Listeners, listener{Class: jasperListener})
-	conf.host = hosts[max(0, slices.IndexFunc(hosts, func(h virtualHost) bool { return h.Name == expand(service.Engine.DefaultHost) }))]
-	if strings.Contains(conf.host.AppBase, "${") {
-		return conf, fmt.Errorf("the appBase %s has a variable whose value is unknown: start Tomcat, or name the directory with --tree",
-			conf.host.AppBase)
+
+	isDefault := func(h virtualHost) bool { return strings.EqualFold(h.Name, expand(e.Engine.DefaultHost)) }
+	s := service{engine: expand(cmp.Or(e.Engine.Name, "Catalina")), hosts: hosts, host: hosts[max(0, slices.IndexFunc(hosts, isDefault))]}
+	for _, c := range e.Connectors {
+		s.addConnector(c, portOffset, values)
 	}
-	for _, c := range service.Connectors {
-		conf.addConnector(c, server.PortOffset, values)
-	}
-	return conf, nil
+	return s
 }
 
-func (c *serverConf) addConnector(found connector, offset string, values variables) {
+func (c *service) addConnector(found connector, offset string, values variables) {
 	port, offset := values.expand(found.Port), values.expand(offset)
 	isAJP := strings.Contains(strings.ToLower(values.expand(found.Protocol)), "ajp")
 	hasTLS := strings.EqualFold(values.expand(found.TLS), "true") && !isAJP

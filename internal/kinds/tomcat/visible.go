@@ -50,9 +50,13 @@ func (Gateway) IsProcessOf(args, dirs []string) bool {
 func (Gateway) PortsOf(args []string) []int {
 	base := baseIn(args)
 	conf, _ := readServerConf(base, launch{Start: system.Start{Args: args}}) // a file that cannot be read names no port
-	ofAJP := lists.Map(conf.ajp, func(address string) string { return "ajp://" + address })
+	var addresses []string
+	for _, s := range conf.services {
+		ofAJP := lists.Map(s.ajp, func(address string) string { return "ajp://" + address })
+		addresses = slices.Concat(addresses, ofAJP, s.urls)
+	}
 
-	return lists.Collect(append(ofAJP, conf.urls...), func(address string) (int, bool) {
+	return lists.Collect(addresses, func(address string) (int, bool) {
 		u, err := url.Parse(address)
 		if err != nil {
 			return 0, false
