@@ -27,8 +27,9 @@ import (
 var _ kind.FolderDeploying = Gateway{}
 
 const (
-	webInf = "WEB-INF"
-	webXML = webInf + "/web.xml"
+	webInf     = "WEB-INF"
+	contextXML = "META-INF/context.xml"
+	webXML     = webInf + "/web.xml"
 	// noDescriptor stands for the digest of a web.xml that the folder lacks.
 	noDescriptor = "none"
 	// codeRest is how long the code must not have changed before the node causes a reload.
@@ -37,9 +38,13 @@ const (
 	releaseTime = time.Minute
 )
 
+// watchedFiles returns the files of a folder for whose time Tomcat loads it again.
+func watchedFiles() []string { return []string{webXML, "WEB-INF/tomcat-web.xml", contextXML} }
+
 // reloadPatterns returns the patterns of the files for whose time Tomcat deploys an application again.
 func reloadPatterns() []string {
-	return []string{"*.war", "/*/" + webXML, "/*/WEB-INF/tomcat-web.xml", "/*/META-INF/context.xml"}
+	inFolders := lists.Map(watchedFiles(), func(file string) string { return "/*/" + file })
+	return append([]string{"*.war"}, inFolders...)
 }
 
 // splitFolder returns the first name of a path, and the rest.
@@ -51,7 +56,7 @@ func splitFolder(p manifest.Path) (dir manifest.Path, below string) {
 // needsReload reports whether an application reads a file of its folder only at its start.
 func needsReload(below string) bool {
 	isPage := slices.Contains([]string{".jsp", ".jspx", ".jspf", ".tag", ".tagx"}, path.Ext(below))
-	return strings.HasPrefix(below, webInf+"/") && !isPage || below == "META-INF/context.xml"
+	return strings.HasPrefix(below, webInf+"/") && !isPage || below == contextXML
 }
 
 // InterruptedFolders implements kind.FolderDeploying. The removal of an application interrupts nothing that is to go on.
@@ -131,14 +136,18 @@ func walk(root vfs.FS, dir manifest.Path, visit func(manifest.Path, vfs.Stat)) e
 func (app *application) readCode(root vfs.FS, ignore *manifest.Ignore, dir manifest.Path) string {
 	var listing []byte
 	versions := map[manifest.Path]version{}
-	err := walk(root, dir.Join(webInf), func(p manifest.Path, st vfs.Stat) {
+	add := func(p manifest.Path, st vfs.Stat) {
 		if _, below := splitFolder(p); needsReload(below) && below != webXML && !ignore.Match(p, false) {
 			versions[p] = readVersion(root, p, st, app.codeFiles[p])
 			listing = fmt.Appendln(listing, p, versions[p].Digest)
 		}
-	})
-	if err != nil {
+	}
+
+	if err := walk(root, dir.Join(webInf), add); err != nil {
 		return unreadable
+	}
+	if st, err := root.Lstat(dir.Join(contextXML)); err == nil {
+		add(dir.Join(contextXML), st)
 	}
 
 	app.codeFiles = versions
@@ -146,7 +155,7 @@ func (app *application) readCode(root vfs.FS, ignore *manifest.Ignore, dir manif
 }
 
 // noteCode takes the result of readCode, after the application has got the version of the same look.
-// isDeclared is set if a command has made the last change.
+// isDeclared is set if a command has made the last change, or if Tomcat watches the changed file.
 func (app *application) noteCode(now time.Time, code string, isDeclared bool) {
 	hasChanged := code != app.Code
 	isReloadDue := app.State == artifact.Pending && !app.IsFound && app.Phase == untold
@@ -205,7 +214,8 @@ func (f *follower) noteFolders(facts artifact.Facts, root vfs.FS) {
 			}
 			app.File, app.Revision = ch.Path, c.Revision
 			touched[dir] = true
-			declared[dir] = declared[dir] || c.Origin.Kind == manifest.FromAPI
+			isWatched := slices.Contains(watchedFiles(), below)
+			declared[dir] = declared[dir] || c.Origin.Kind == manifest.FromAPI || isWatched
 		}
 	}
 
@@ -259,7 +269,7 @@ func (t *traits) readFolder(root vfs.FS, dir manifest.Path) error {
 		defer file.Close()
 		return startOf(file)
 	}
-	t.readContext(strings.NewReader(string(read(dir.Join("META-INF/context.xml")))))
+	t.readContext(strings.NewReader(string(read(dir.Join(contextXML)))))
 	t.readDescriptor(strings.NewReader(string(read(dir.Join(webXML)))))
 
 	left := maxEntries

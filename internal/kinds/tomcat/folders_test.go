@@ -91,3 +91,23 @@ func TestAFolderThatChangesDuringItsDeploymentIsReloaded(t *testing.T) {
 		t.Errorf("it runs %v, and web.xml is %s later", r.Running, s.timeOfWebXML().Sub(before))
 	}
 }
+
+func TestAChangeOfAWatchedFileIsAwaited(t *testing.T) {
+	for _, file := range []string{"blog/META-INF/context.xml", "blog/WEB-INF/tomcat-web.xml"} {
+		for _, origin := range []manifest.OriginKind{manifest.FromAPI, manifest.FromTree} {
+			const content = "<Context/>"
+			s := newBlog(t)
+			write(t, s.base+"/webapps/"+file, content)
+			entry := manifest.Entry{Kind: manifest.File, Size: int64(len(content)), Digest: manifest.DigestOf([]byte(content))}
+			commit := manifest.Commit{Revision: 8, Origin: manifest.Origin{Kind: origin}}
+			commit.Changes = []manifest.Committed{{Path: manifest.Path(file), New: entry}}
+
+			s.now = s.now.Add(time.Second)
+			r := s.follower.Look(artifact.Facts{Now: s.now, Changed: true, Commits: []manifest.Commit{commit}})
+
+			if got := r.Of("blog/"+webXML, manifest.DigestOf([]byte("<web-app/>"))).State; got != artifact.Pending {
+				t.Errorf("after a change of %s with the origin %v, the folder is %s", file, origin, got)
+			}
+		}
+	}
+}

@@ -114,18 +114,19 @@ func readLog(files []logFile, from reading, p *parser) (events []event, next rea
 type readings struct {
 	reading
 	OfHost reading `json:"host_log,omitzero"`
-	// HasBegun is set once the Host's log was looked for. The lines from before may be about any version.
+	// HasBegun is set once the Host's log was read or found missing. The lines from before may be about any version.
 	HasBegun bool `json:"host_log_begun,omitempty"`
 }
 
 // readLogs returns the new lines of both logs in the order in which Tomcat has written them. The error is that of the main log.
 func readLogs(places logPlaces, from readings, p *parser) (events []event, next readings, err error) {
-	next.HasBegun = true
 	events, next.reading, err = readLog(places.main, from.reading, p)
 
 	// Tomcat makes this file with its first line. Advise reports one that cannot be read.
-	var ofHost []event
-	ofHost, next.OfHost, _ = readLog(places.host, from.OfHost, &parser{isTree: p.isTree})
+	ofHost, hostReading, hostErr := readLog(places.host, from.OfHost, &parser{isTree: p.isTree})
+	next.OfHost = hostReading
+	next.HasBegun = from.HasBegun || hostErr == nil || errors.Is(hostErr, fs.ErrNotExist)
+
 	ofHost = lists.Filter(ofHost, func(e event) bool { return e.verb == losesServlet })
 	if len(ofHost) == 0 || !from.HasBegun {
 		return events, next, err
