@@ -17,11 +17,17 @@ func (p *proposal) refuseUnpacked() error {
 	deletions := lists.Filter(p.changes, func(c manifest.Change) bool { return c.New.Absent() })
 	deleted := lists.SetOf(deletions, func(c manifest.Change) manifest.Path { return c.Path })
 
+	tree := p.tree.Syncer.Worktree()
 	for _, c := range p.changes {
 		folder, _, _ := strings.Cut(string(c.Path), "/")
 		war := manifest.UnpackedSigns(manifest.Path(folder))[0]
 		keepsWAR := !view.Manifest.Entry(war).Absent() && !deleted[war]
-		if keepsWAR && p.tree.Syncer.Worktree().Ignores(c.Path, c.New.IsDir()) {
+		switch {
+		case !tree.Ignores(c.Path, c.New.IsDir()):
+		case tree.Ignores(war, false): // no revision removes that WAR, so the file would never be written
+			return invalid("%s is ignored here, because it belongs to %s, which the tree ignores",
+				text.Path(string(c.Path)), text.Path(string(war)))
+		case keepsWAR:
 			return invalid("%s is ignored here, because it belongs to %s: to replace that WAR by a folder, add --remove %s",
 				text.Path(string(c.Path)), text.Path(string(war)), text.Quote(string(war)))
 		}
