@@ -210,12 +210,7 @@ func (f *Feed) snapshot() (Portion, error) {
 }
 
 // ParentState is a parent's view of the cluster at one moment.
-type ParentState = Told
-
-// Told is the former name of ParentState. Released signatures contain it, so it stays the defined type.
-//
-// Deprecated: Use ParentState.
-type Told struct {
+type ParentState struct {
 	Leader   cluster.NodeID
 	Quorum   bool   // a leader works, as far as the parent can see
 	CaughtUp bool   // the parent has applied what that leader had committed when it was found

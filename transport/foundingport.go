@@ -56,12 +56,7 @@ type StandbyConfig struct {
 
 // FoundingPort is the port of a node that belongs to no cluster yet. To members and joiners it looks
 // like a node that is down.
-type FoundingPort = Standby
-
-// Standby is the former name of FoundingPort. Released signatures contain it, so it stays the defined type.
-//
-// Deprecated: Use FoundingPort.
-type Standby struct {
+type FoundingPort struct {
 	cfg      StandbyConfig
 	listener net.Listener
 	cert     tls.Certificate

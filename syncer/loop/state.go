@@ -58,11 +58,6 @@ func (l *Loop) InvalidTransition() string {
 	return cmp.Or(l.invalidTransition, l.root.invalidTransition)
 }
 
-// Strayed is the former name of InvalidTransition.
-//
-// Deprecated: Use InvalidTransition.
-func (l *Loop) Strayed() string { return l.InvalidTransition() }
-
 // assumed reports whether the disk is taken to be as the ancestor says, because there was no look.
 func (w *work) assumed() bool { return w.state == known && w.obs.Result == 0 }
 

@@ -14,7 +14,6 @@ import (
 
 // sentenceReaders lists the files that may compare or search a sentence.
 var sentenceReaders = []string{
-	"internal/members/oldernode/sentences.go",
 	// The codecs of texts in released formats: notes, saved copies, revisions and the lines of a push.
 	"syncer/repair/reason.go", "syncer/repair/copies.go", "syncer/product/versions.go", "fallback/target/vanished.go",
 	"internal/rollout/takeback/messages.go",

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +47,7 @@ standard error. --json prints both.`,
 		} else if err != nil {
 			return err
 		}
-		uses := cmp.Or(res.GetUses(), uses) // an older daemon does not say
+		uses := res.GetUses()
 		fmt.Fprintln(a.textOut(), res.GetToken())
 		s, err := a.daemonStatus(cmd.Context())
 		line, note := a.withGateways(cmd.Context(), joinLine(s, res.GetToken()))

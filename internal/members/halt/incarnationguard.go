@@ -32,12 +32,7 @@ func (e *YieldError) Error() string {
 
 // IncarnationGuard proves which incarnation of the cluster this node belongs to, and listens to members
 // that refuse it. NewIncarnationGuard makes one.
-type IncarnationGuard = Life
-
-// Life is the former name of IncarnationGuard. Released signatures contain it, so it stays the defined type.
-//
-// Deprecated: Use IncarnationGuard.
-type Life struct {
+type IncarnationGuard struct {
 	file    datadir.NodeFile
 	atStart raftstore.Peeked
 	members *members.Members

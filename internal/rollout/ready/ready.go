@@ -96,9 +96,7 @@ type Tree struct {
 	Stays bool
 	// OwnFault is set if the tree stays because its check lacks content.
 	OwnFault bool
-	// Deprecated: Leftovers has no effect, because every refusal counts against a node that joins or returns.
-	Leftovers bool
-	Applied   manifest.Revision
+	Applied  manifest.Revision
 	// BrokenSince is when a change of the tree made the gateway unhealthy, or zero.
 	BrokenSince time.Time
 	// LacksArtifacts is set if the gateway serves no version of some file.
