@@ -38,6 +38,7 @@ func (memberLog) Revision() manifest.Revision             { return 7 }
 func (memberLog) Barrier(context.Context) error           { return errors.New("nobody asks without a quorum") }
 func (memberLog) Trees() []machine.TreeInfo               { return nil }
 func (memberLog) TreesOf(string) *pb.MemberTrees          { return nil }
+func (memberLog) View(string) (manifest.View, bool)       { return manifest.View{}, false }
 func (memberLog) Oldest() manifest.Revision               { return 1 }
 func (memberLog) Locks() []*pb.Lock                       { return nil }
 func (memberLog) TakenBack(string) (manifest.Commit, int) { return manifest.Commit{}, 0 }

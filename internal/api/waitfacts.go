@@ -63,8 +63,10 @@ func (a *memberAnswer) answer() proof.Answer {
 // factsOfTree describes a tree. Of one whose hooks do not matter, only a held revision counts.
 func (c *collection) factsOfTree(a *memberAnswer, t *pb.TreeState) proof.Tree {
 	failsWithFile := func(said *pb.NodeArtifact) bool { return said.GetFails() && said.GetTree() == t.GetName() }
+	view, _ := c.cfg.Log.View(t.GetName())
 	tree := proof.Tree{
 		Name:       t.GetName(),
+		IsEmpty:    view.Manifest == nil || view.Manifest.Len() == 0,
 		HasFailed:  a.hookFailed(t) || slices.ContainsFunc(a.artifacts, failsWithFile),
 		IsHeld:     heldBack(t, uint64(c.rev)) != "",
 		HoldsOther: a.tree == "" && holdsChanges(t),

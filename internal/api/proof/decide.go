@@ -111,7 +111,7 @@ func servedTrees(members []Member) map[string]time.Time {
 		}
 
 		for _, t := range m.Trees {
-			mayServe := t.Gateway == Serving || t.Gateway == NoGateway // the hooks of a tree that has never had a file have no result
+			mayServe := t.Gateway == Serving || t.Gateway == NoGateway && t.IsEmpty
 			if since, isKnown := served[t.Name]; mayServe && !t.IsHeld && (!isKnown || m.AnsweredAt.Before(since)) {
 				served[t.Name] = m.AnsweredAt
 			}
@@ -174,10 +174,12 @@ func (f Facts) standingOfSilent(m Member) Standing {
 	return Offline
 }
 
-// standsInFor reports whether a member is alive, and has a tree and a gateway.
+// standsInFor reports whether a member is alive, and has a gateway for a tree. For an empty tree, any of its gateways counts.
 func (m Member) standsInFor(tree string) bool {
-	hasTree := slices.ContainsFunc(m.Trees, func(t Tree) bool { return t.Name == tree })
-	return m.Answer != Silent && hasTree && slices.ContainsFunc(m.Trees, hasGateway)
+	hasAnyGateway := slices.ContainsFunc(m.Trees, hasGateway)
+	return m.Answer != Silent && slices.ContainsFunc(m.Trees, func(t Tree) bool {
+		return t.Name == tree && (hasGateway(t) || t.IsEmpty && hasAnyGateway)
+	})
 }
 
 func hasGateway(t Tree) bool { return t.Gateway != NoGateway }

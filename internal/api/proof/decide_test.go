@@ -160,3 +160,17 @@ func TestARevisionThatLacksFilesProvesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestTheGatewayOfAnotherTreeStandsInOnlyForAnEmptyOne(t *testing.T) {
+	for _, state := range []string{"off", "stopped"} {
+		for isEmpty, want := range map[bool]Result{false: Failed, true: Proven} {
+			other := Member{Answer: Answered, Trees: []Tree{
+				{Name: "server", Gateway: NoGateway, IsEmpty: isEmpty},
+				{Name: "nginx", Gateway: Serving},
+			}}
+			if got := Decide(settled(other, states()[state])).Result; got != want {
+				t.Errorf("the only gateway is %s, empty tree: %t: the result is %d, want %d", state, isEmpty, got, want)
+			}
+		}
+	}
+}

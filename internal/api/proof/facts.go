@@ -65,6 +65,7 @@ const (
 type Tree struct {
 	Name    string
 	Gateway Gateway
+	IsEmpty bool // the cluster has no file in it, so its hooks may have no result although it has a gateway
 
 	HasFailed  bool // a hook has failed, the gateway is stopped, or it has refused a file that the command is about
 	IsHeld     bool // a guard keeps the revision from the disk or from the gateway
