@@ -162,8 +162,8 @@ func (c *collection) decide(asked context.Context, isLast bool) proof.Verdict {
 	}
 
 	c.refresh(asked)
-	c.rereadTakeBacks(asked)
 	c.dropOutdated()
+	c.rereadTakeBacks(asked)
 	c.addArtifacts(c.answers, c.rev)
 	facts := c.facts(isLast)
 	facts.Outlook = c.outlook(asked, proof.Decide(facts))
@@ -183,7 +183,7 @@ func (c *collection) refresh(ctx context.Context) {
 }
 
 // rereadTakeBacks notices a take-back after the end of the rollouts, because a gateway is healthy again when it has that one.
-// This node's log may be behind the members that have answered.
+// This node's log may be behind the members that have answered, so no report may be read after this.
 func (c *collection) rereadTakeBacks(ctx context.Context) {
 	if c.rollout != nil || len(c.req.GetOnly()) > 0 {
 		return

@@ -29,7 +29,7 @@ func (c *collection) response(v proof.Verdict) (*pb.WaitResponse, error) {
 	}
 
 	rollout := c.rollout
-	isUnexplained := len(res.GetLate())+len(res.GetHeld()) == 0 && !slices.ContainsFunc(res.GetNodes(), hasReason)
+	isUnexplained := !slices.ContainsFunc(res.GetNodes(), hasReason) // res.Held may be about other changes, and decides no exit code
 	awaitsReturn := c.req.GetAll() && len(res.GetDead()) > 0
 	if rollout == nil && isUnexplained && len(c.leftOut) > 0 {
 		return nil, fmt.Errorf("revision %d lacks files:\n  %s", c.rev, strings.Join(c.leftOut, "\n  "))
