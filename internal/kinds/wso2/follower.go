@@ -252,7 +252,7 @@ func (f *follower) saveIfDue() {
 func (f *follower) look(facts artifact.Facts) artifact.Report {
 	f.readLog()
 	if f.hasNoLog() {
-		return f.withSilence(f.withRealms(artifact.Delay{Time: f.ledger.Delay}.Look(facts)))
+		return f.withSilence(f.withUnloaded(f.withRealms(artifact.Delay{Time: f.ledger.Delay}.Look(facts))))
 	}
 
 	if facts.Changed || !f.scanned || f.hasNewsOfGateway() || !f.atRest {

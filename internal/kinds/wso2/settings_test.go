@@ -118,3 +118,28 @@ func TestOnlyAFileWrittenAfterTheStartNeedsARestart(t *testing.T) {
 	i.check(os.Remove(filepath.Join(i.home, carbon.ServerDir, file)))
 	want(artifact.NeedsRestart)
 }
+
+func TestWithoutALogThePIDFileShowsWhetherARestartIsNeeded(t *testing.T) {
+	for _, isHot := range []bool{false, true} {
+		i := newInstallation(t)
+		i.check(os.Remove(filepath.Join(i.home, logFile)))
+		i.write(carbon.VersionFile, "WSO2 Micro Integrator v4.6.0", 2*time.Hour)
+		i.write("conf/deployment.toml", fmt.Sprintf("[server]\nhot_deployment = %t\n", isHot), 2*time.Hour)
+		i.write(carbon.PIDFile, "42", time.Hour)
+
+		f := Gateway{}.Follow(i.tree)
+		needsRestart := func(commits ...manifest.Commit) bool {
+			items := f.Look(artifact.Facts{Now: time.Now(), Changed: true, Commits: commits}).Brief().Items
+			return slices.ContainsFunc(items, func(it artifact.Item) bool { return it.Path == apiFile && it.State == artifact.NeedsRestart })
+		}
+
+		added := manifest.Committed{Path: apiFile, New: manifest.Entry{Kind: manifest.File}}
+		if got := needsRestart(manifest.Commit{Revision: 1, Changes: []manifest.Committed{added}}); got == isHot {
+			t.Errorf("hot deployment: %t: a changed file needs a restart: %t", isHot, got)
+		}
+		i.write(carbon.PIDFile, "43", -time.Second)
+		if needsRestart() {
+			t.Errorf("hot deployment: %t: the restart has not helped", isHot)
+		}
+	}
+}
