@@ -80,6 +80,7 @@ func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *mach
 	for _, ref := range all {
 		work.Plan(ctx, work.Amount{Items: 1, Bytes: uint64(ref.Size)})
 	}
+	buffer := make([]byte, chunkSize)
 	for _, ref := range all {
 		work.Did(ctx, work.Amount{Items: 1, Bytes: uint64(ref.Size)})
 		if err := ctx.Err(); err != nil {
@@ -89,7 +90,7 @@ func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *mach
 			t.Lacking = append(t.Lacking, &pb.BlobInfo{Digest: ref.Digest[:], Size: ref.Size})
 			continue
 		}
-		if err := writeBlob(w, ref, blobs); err != nil {
+		if err := writeBlob(w, ref, blobs, buffer); err != nil {
 			return s, fmt.Errorf("content %s: %w", ref.Digest.Short(), err)
 		}
 		t.Blobs++
@@ -153,7 +154,7 @@ func wanted(m *machine.Machine, blobs Blobs) (all []manifest.BlobRef, err error)
 }
 
 // writeBlob writes the records of one blob.
-func writeBlob(w *records.Writer, ref manifest.BlobRef, blobs Blobs) (err error) {
+func writeBlob(w *records.Writer, ref manifest.BlobRef, blobs Blobs, buffer []byte) (err error) {
 	r, err := blobs.Open(ref.Digest)
 	if err != nil {
 		return err
@@ -163,6 +164,6 @@ func writeBlob(w *records.Writer, ref manifest.BlobRef, blobs Blobs) (err error)
 		return err
 	}
 	put := func(b []byte) error { return w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Data{Data: b}}) }
-	_, err = io.CopyBuffer(pieces.Writer{Size: chunkSize, Send: put}, r, make([]byte, chunkSize)) // the reader checks the digest
+	_, err = io.CopyBuffer(pieces.Writer{Size: chunkSize, Send: put}, r, buffer) // the reader checks the digest
 	return err
 }
