@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -416,12 +417,24 @@ func (r *watchedReader) Read(b []byte) (int, error) {
 }
 
 // nearestDirTime returns the mtime of the nearest directory above a missing path, or 0.
-func nearestDirTime(root vfs.FS, p manifest.Path) int64 {
-	for p != "" {
-		p = p.Dir()
-		if st, err := root.Lstat(p); err == nil {
-			return st.MTime
-		}
+func nearestDirTime(root vfs.FS, p manifest.Path) (mtime int64) {
+	if st, err := root.Lstat(p.Dir()); err == nil {
+		return st.MTime
 	}
-	return 0
+
+	var above []manifest.Path // the nearest first
+	for dir := p.Dir(); dir != ""; {
+		dir = dir.Dir()
+		above = append(above, dir)
+	}
+
+	// After the rename of a deep folder, each of its paths has many missing parents.
+	sort.Search(len(above), func(i int) bool {
+		st, err := root.Lstat(above[i])
+		if err == nil {
+			mtime = st.MTime // each hit is nearer than the one before it
+		}
+		return err == nil
+	})
+	return mtime
 }
