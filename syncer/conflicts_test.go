@@ -213,3 +213,29 @@ func TestUnreadableDirectoryDoesNotEndTheComparison(t *testing.T) {
 		t.Errorf("Differences reports %q, want %q", different, want)
 	}
 }
+
+func TestManyConflictsAreRestoredInTheirOrder(t *testing.T) {
+	t.Parallel()
+	h, b, first := collide(t)
+	ids := []string{first}
+	for _, c := range []struct{ path, content string }{{"g", "other"}, {"f", "newer"}} {
+		h.setRefuse(errors.New("no quorum"))
+		b.write(c.path, c.content)
+		b.until("the edit waits", func() bool {
+			st, err := b.s.Status(ctxOf(t))
+			return err == nil && st.Loop.Unsent > 0
+		})
+		h.put(t, c.path, "the winner")
+		h.setRefuse(nil)
+		b.has(c.path, "the winner")
+		b.until("the copy is saved", func() bool { return len(conflictsOf(t, b)) > len(ids) })
+		ids = append(ids, conflictsOf(t, b)[len(ids)].ID)
+	}
+
+	if err := b.s.RestoreConflict(ctxOf(t), ids...); err != nil {
+		t.Fatal(err)
+	}
+	h.committed(t, "f", "newer")
+	h.committed(t, "g", "other")
+	stagedEmpty(t, b)
+}

@@ -140,17 +140,10 @@ func (s *Syncer) FinalCounts() loop.FileCounts { return s.loop.Status().Placed }
 // Worktree returns the directory that the Syncer works in.
 func (s *Syncer) Worktree() *worktree.Tree { return s.tree }
 
-// RestoreConflict puts the content of a conflict back into the tree. It is then
+// RestoreConflict puts the content of one or more conflicts back into the tree. It is then
 // proposed like any other edit.
-func (s *Syncer) RestoreConflict(ctx context.Context, id string) error {
-	c, err := s.tree.Conflict(id)
-	if err == nil {
-		err = s.tree.RestoreConflict(ctx, id)
-	}
-	if err == nil {
-		s.inbox.hintWitnessed([]manifest.Path{c.Path}, nil)
-	}
-	return err
+func (s *Syncer) RestoreConflict(ctx context.Context, ids ...string) error {
+	return s.tree.RestoreConflicts(ctx, ids, func(paths []manifest.Path) { s.inbox.hintWitnessed(paths, nil) })
 }
 
 // Carry is worktree.Tree.Carry. The edit is then proposed like any other.

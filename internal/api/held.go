@@ -304,14 +304,18 @@ func (s *localService) Conflicts(ctx context.Context, req *pb.ConflictsRequest) 
 		if err != nil {
 			return nil, err
 		}
-		for _, c := range all {
-			if !list && !req.GetAll() && !wanted[c.ID] {
-				continue
+
+		chosen := lists.Filter(all, func(c worktree.Conflict) bool { return list || req.GetAll() || wanted[c.ID] })
+		if req.GetAction() == "restore" {
+			ids := lists.Map(chosen, func(c worktree.Conflict) string { return c.ID })
+			if err := t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error { return t.Syncer.RestoreConflict(ctx, ids...) }); err != nil {
+				return nil, err
 			}
+		}
+
+		for _, c := range chosen {
 			switch req.GetAction() {
-			case "list":
-			case "restore":
-				err = t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error { return t.Syncer.RestoreConflict(ctx, c.ID) })
+			case "list", "restore":
 			case "drop":
 				err = t.Follow(ctx, func(_ context.Context, t *trees.Tree) error { return t.Syncer.Worktree().DropConflict(c.ID) })
 			default:

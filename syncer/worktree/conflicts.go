@@ -1,7 +1,6 @@
 package worktree
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -100,7 +99,7 @@ func (t *Tree) DropConflict(id string) error {
 	return t.records.db.Update(Job{droppedConflicts: []string{id}}.write)
 }
 
-// WhyUnusable says why RestoreConflict cannot bring a copy to all nodes, or returns "". It does not touch the disk.
+// WhyUnusable says why RestoreConflicts cannot bring a copy to all nodes, or returns "". It does not touch the disk.
 // committed may be nil.
 func (t *Tree) WhyUnusable(c Conflict, committed *manifest.Manifest) string {
 	switch lost, _ := t.Root().State(); {
@@ -114,60 +113,6 @@ func (t *Tree) WhyUnusable(c Conflict, committed *manifest.Manifest) string {
 		return "the cluster has a directory with files at its path"
 	}
 	return ""
-}
-
-// RestoreConflict puts content back into the tree as an edit like any other. The
-// edit is proposed, and it is replicated unless another node has changed the path
-// first. The file that is at the path now is saved as a copy, unless a revision has it.
-func (t *Tree) RestoreConflict(ctx context.Context, id string) error {
-	c, err := t.Conflict(id)
-	if err != nil {
-		return err
-	}
-	if t.cfg.Edits != manifest.EditsOffered {
-		return fmt.Errorf("%q: this node's tree takes no edits (write: never), and a restored file is an edit: `gatesync conflicts show %s` prints it, write it on a node that takes edits", c.Path, id)
-	}
-	g, done, err := t.root.BorrowVerified()
-	if err != nil {
-		return err
-	}
-	defer done()
-	obs, err := t.settledLook(ctx, g.FS, c.Path)
-	if err != nil {
-		return err
-	}
-	if err := t.edit(ctx, g.FS, obs, c.Lost, loop.OpFor(manifest.Entry{}, c.Lost)); err != nil {
-		return fmt.Errorf("%q was not restored: %w; try again", c.Path, err)
-	}
-	return t.DropConflict(id)
-}
-
-// edit replaces what a look has seen, and leaves the ancestor as it is. So the change counts as an edit.
-func (t *Tree) edit(ctx context.Context, root vfs.FS, obs loop.Observation, to manifest.Entry, op loop.Op) error {
-	j := &stepJob{step: NewStep(obs, manifest.Node{Entry: to}, "")}
-	j.step.Op, j.step.Ordered = op, true
-	a := &applier{t: t, ctx: ctx, fs: root, jobs: []*stepJob{j}}
-	a.stage()
-	if j.outcome == 0 {
-		a.step(j)
-	}
-	a.removeOutdated()
-	if j.treeChanged {
-		if err := root.SyncDir(obs.Path.Dir()); err != nil {
-			return fmt.Errorf("flush: %w", err)
-		}
-	}
-	a.cleanUp(j)
-	if j.planDone {
-		t.persister.add(Job{donePlans: []string{j.name}})
-	}
-	if j.outcome != loop.StepDone && j.conflict != "" && !j.leftTree {
-		t.persister.add(Job{droppedConflicts: []string{j.conflict}})
-	}
-	if j.outcome != loop.StepDone {
-		return cmp.Or(j.err, errOvertaken)
-	}
-	return nil
 }
 
 // settledLook looks at a path until no program writes there.
