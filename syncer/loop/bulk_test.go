@@ -30,7 +30,8 @@ type bulk struct {
 	unpacked manifest.Path                       // the folder that the gateway has made of a WAR
 	missing  pathSet                             // like gone, for many single files
 
-	unsent error // if it is set, each proposal fails with it
+	fromMemory bool  // of the looks
+	unsent     error // if it is set, each proposal fails with it
 
 	kept         []Keep
 	applied      []manifest.Path // in the order of the steps
@@ -63,7 +64,7 @@ func (b *bulk) answer(e Effect) {
 		for _, at := range e.Paths {
 			obs := b.look(at.Path)
 			obs.Ignored = b.unpacked != "" && topOf(at.Path) == b.unpacked
-			obs.Verdict = b.verdicts[at.Path]
+			obs.Verdict, obs.MayBeFromMemory = b.verdicts[at.Path], b.fromMemory
 			ev.Observations = append(ev.Observations, obs)
 		}
 		b.todo = append(b.todo, ev)

@@ -72,6 +72,8 @@ type Observation struct {
 	OverEdit bool
 	// PrintedAgain is set if the file was written anew with the ancestor's bytes, which a gateway has printed.
 	PrintedAgain bool
+	// MayBeFromMemory is like PrintedAgain, for a file that the gateway also writes if it has refused nothing.
+	MayBeFromMemory bool
 	// Verdict is what the gateway's log says about a difference from the ancestor. nil: it is an ordinary edit.
 	Verdict *artifact.Verdict
 	Entry   manifest.Entry

@@ -66,23 +66,34 @@ func TestFailedSaveIsPutBack(t *testing.T) {
 }
 
 func TestAnEditThatTheGatewayOverwritesBeforeItsCommitIsALostEdit(t *testing.T) {
-	for fate, isLost := range map[artifact.Fate]bool{artifact.Outdated: true, artifact.Edit: false} {
-		a, p := newAuthor("wso2", 1), manyPaths(1)[0]
+	p := manyPaths(1)[0]
+	for name, c := range map[string]struct {
+		content    string
+		fate       artifact.Fate
+		fromMemory bool
+		isLost     bool
+	}{
+		"the gateway's print":          {content: "a print", fate: artifact.Outdated, isLost: true},
+		"a print with committed bytes": {content: string(p), fromMemory: true, isLost: true},
+		"a person's next edit":         {content: "another update"},
+		"a person's undo":              {content: string(p)},
+	} {
+		a := newAuthor("wso2", 1)
 		a.unsent = errors.New("it waits for a rollout")
 		a.text[p] = "the update"
 		a.write(p)
 		a.pass(5 * time.Second)
 
-		a.verdicts = map[manifest.Path]*artifact.Verdict{p: {Fate: fate}}
-		a.text[p] = "what came after it"
+		a.verdicts, a.fromMemory = map[manifest.Path]*artifact.Verdict{p: {Fate: c.fate}}, c.fromMemory
+		a.text[p] = c.content
 		a.write(p)
 		a.pass(5 * time.Second)
 
 		isReported := slices.ContainsFunc(a.kept, func(k Keep) bool {
 			return k.Aside.Lost.Digest == manifest.DigestOf([]byte("the update")) && repair.IsConflict(k.Aside.Why)
 		})
-		if isReported != isLost {
-			t.Errorf("after a write with the fate %d, it has saved %+v", fate, a.kept)
+		if isReported != c.isLost {
+			t.Errorf("after %s, it has saved %+v", name, a.kept)
 		}
 	}
 }

@@ -14,7 +14,8 @@ func (l *Loop) saveOverwrittenEdit(w *work, obs *Observation) {
 	note := l.notes.at(w.path)
 	// A write-back with the committed bytes cannot be told from a person's undo. But gateways refuse what the check refuses.
 	mayBeWriteBack := obs.PrintedAgain && note.Guard != ""
-	if !obs.isByGateway() && !mayBeWriteBack {
+	isFromMemory := obs.fate() == artifact.Outdated || obs.fate() == artifact.Reprint || obs.MayBeFromMemory && note.Guard == ""
+	if !obs.isByGateway() && !mayBeWriteBack && !isFromMemory {
 		return
 	}
 
@@ -35,7 +36,7 @@ func (l *Loop) saveOverwrittenEdit(w *work, obs *Observation) {
 	}
 
 	aside := Aside{Lost: edit, Winner: committed.Revision, Why: repair.SavedFromWriteBack}
-	if obs.fate() == artifact.Outdated || obs.fate() == artifact.Reprint { // that write is undone without a hold
+	if isFromMemory { // no hold tells of that write
 		aside = Aside{Lost: edit, Why: repair.SavedOverwritten}
 	}
 	l.emit(Keep{Path: w.path, Aside: aside})

@@ -53,6 +53,7 @@ func (t *Tree) withAuthor(root vfs.FS, at loop.LookAt, obs loop.Observation, isS
 	}
 	verdict := inquiry.Verdict()
 	obs.PrintedAgain = inquiry.IsPrintedAgain()
+	obs.MayBeFromMemory = inquiry.MayBeFromMemory()
 
 	switch {
 	case verdict.Fate == artifact.Unclaimed:

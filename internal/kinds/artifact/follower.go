@@ -105,6 +105,9 @@ func (Delay) Judge(Difference) Verdict { return Verdict{} }
 // Keeps implements Witness.
 func (Delay) Keeps(manifest.Path) bool { return false }
 
+// WritesFromMemory implements Witness.
+func (Delay) WritesFromMemory(manifest.Path) bool { return false }
+
 // WroteBack implements Witness.
 func (Delay) WroteBack(_ manifest.Path, _, _ manifest.Digest) bool { return false }
 

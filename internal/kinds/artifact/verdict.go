@@ -12,6 +12,8 @@ type Witness interface {
 	Judge(Difference) Verdict
 	// Keeps reports whether a file must stay for now, because the gateway would not notice its removal.
 	Keeps(manifest.Path) bool
+	// WritesFromMemory reports whether the gateway may write the version of a file that it runs, without a line in its log.
+	WritesFromMemory(manifest.Path) bool
 	// WroteBack reports whether the stored content of a write-back is the gateway's print of a version that it has not refused.
 	WroteBack(p manifest.Path, content, version manifest.Digest) bool
 }

@@ -64,9 +64,18 @@ func (q Inquiry) Verdict() artifact.Verdict {
 
 // IsPrintedAgain reports whether the file was written anew with the ancestor's bytes, by what may be a gateway that writes back.
 func (q Inquiry) IsPrintedAgain() bool {
+	return q.Earlier != nil && q.isInPlace() && q.isAncestorsPrint()
+}
+
+// MayBeFromMemory is IsPrintedAgain for a gateway that writes the file without a cause. An edit may have given it another inode.
+func (q Inquiry) MayBeFromMemory() bool {
+	return q.Log != nil && q.isAncestorsPrint() && q.Log.WritesFromMemory(q.Path)
+}
+
+func (q Inquiry) isAncestorsPrint() bool {
 	isSame := q.Is.Entry.Kind == manifest.File && q.Is.Entry.SameContent(q.Was.Entry)
 	isNewer := q.Is.MTime > q.Was.MTime
-	return q.Earlier != nil && isSame && isNewer && q.isInPlace() && q.isPrinted(q.Is.Entry)
+	return isSame && isNewer && q.isPrinted(q.Is.Entry)
 }
 
 // logged returns what the log says about saves and about writes from the gateway's memory.

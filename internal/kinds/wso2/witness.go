@@ -115,6 +115,13 @@ func (f *follower) forgetSightings(now time.Time) {
 	maps.DeleteFunc(f.sightings, func(_ manifest.Path, s sighting) bool { return now.Sub(s.at).Abs() > time.Minute })
 }
 
+// WritesFromMemory implements artifact.Witness.
+func (f *follower) WritesFromMemory(p manifest.Path) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.ledger.WritesFromMemory(p)
+}
+
 // Keeps implements artifact.Witness.
 func (f *follower) Keeps(p manifest.Path) bool {
 	if !deployer.IsSynapse(f.layout.KindOf(p)) {

@@ -44,6 +44,11 @@ func (l *Ledger) echoSources(p manifest.Path, was *file) []string {
 	return append(slices.Clip(was.Earlier), was.Digest)
 }
 
+// WritesFromMemory reports whether the gateway writes such a file after its first request.
+func (l *Ledger) WritesFromMemory(p manifest.Path) bool {
+	return l.Dialect != carbon.MicroIntegratorLog && l.Layout.KindOf(p) == proxies
+}
+
 // mayEcho reports whether the gateway may still owe the write that follows a first request.
 func (l *Ledger) mayEcho(p manifest.Path, was *file) bool {
 	return l.Layout.KindOf(p) == proxies && !was.Reloaded
