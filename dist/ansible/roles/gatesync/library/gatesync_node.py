@@ -22,7 +22,6 @@ options:
 """
 
 DATA_DIR = "/var/lib/gatesync"
-DRAIN_FILE = os.path.join(DATA_DIR, "drained")
 RESERVED_FLAGS = {"service", "json", "dry-run", "timeout", "data-dir", "secret-file", "token", "token-file"}
 
 
@@ -85,8 +84,6 @@ class Node:
         self.changed |= result["changed"]
         self.changes += result.get("changes") or []
         self.extra_files = result.get("extra_files") or []
-        if os.path.exists(DRAIN_FILE) and not self.module.check_mode and not self.is_turned_off():
-            self.run("drain", "--stay", "--json")  # version 1.0.0 does not read the file
 
     def is_turned_off(self):
         """Reports whether the operator has disabled and stopped the service, as on a node that runs from cron."""
