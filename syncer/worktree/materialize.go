@@ -259,7 +259,8 @@ func (a *applier) mounted(j *stepJob) bool {
 func (a *applier) failed(j *stepJob, err error) {
 	switch {
 	case errors.Is(err, unix.EROFS):
-		j.end(loop.StepNoRoom, fmt.Errorf("%s is read-only: remount it writable"+remedy.Retried+" (%w)", a.volumeOf(j), unix.EROFS))
+		part := readOnlyPart(a.fs.Path(), j.step.Path)
+		j.end(loop.StepNoRoom, fmt.Errorf("%s is read-only: remount it writable"+remedy.Retried+" (%w)", part, unix.EROFS))
 	case errors.Is(err, unix.EDQUOT):
 		a.noteQuota(j)
 		j.end(loop.StepNoRoom, err)

@@ -3,21 +3,31 @@ package worktree
 import (
 	"errors"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/internal/host/vfs"
+	"github.com/gatesync/gatesync/manifest"
 )
 
-// volumeOf returns the tree's directory, or else the mount inside of it on which the path of a job lies.
-func (a *applier) volumeOf(j *stepJob) string {
-	root := a.fs.Path()
-	mount, err := vfs.MountOf(filepath.Join(root, string(j.step.Path)))
-	if err != nil || !strings.HasPrefix(mount.Point, root+"/") {
+// readOnlyPart returns the highest place on the way to a path that the kernel calls read-only, or else the tree's directory.
+// The list of mounts would not do, because vfs.MountOf leaves out a directory that is bound onto itself, as by ReadOnlyPaths=.
+func readOnlyPart(root string, p manifest.Path) string {
+	part := root
+	for ; p != ""; p = p.Dir() {
+		if place := filepath.Join(root, string(p)); isReadOnly(place) {
+			part = place
+		}
+	}
+
+	if isReadOnly(root) {
 		return root
 	}
-	return mount.Point
+	return part
+}
+
+func isReadOnly(place string) bool {
+	var st unix.Statfs_t
+	return unix.Statfs(place, &st) == nil && st.Flags&unix.ST_RDONLY != 0
 }
 
 // ReadOnly reports whether the root is lost because its file system is read-only for the daemon.
