@@ -49,7 +49,7 @@ func (l commandLine) corrections(err error) string {
 	}
 	if several, ok := errors.AsType[*client.NameError](err); ok {
 		return several.Error() + choiceLines(lists.Map(several.Files, func(f client.File) string {
-			return l.replace("", several.Name, f.Path).inTree(f.Tree)
+			return l.replace("", several.Name, several.WordFor(f)).inTree(f.Tree)
 		}))
 	}
 	return ""

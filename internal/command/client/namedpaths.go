@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/nearest"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/whichtree"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -49,12 +50,14 @@ func (c Client) Select(ctx context.Context, tree string, typed []string) (Select
 			continue
 		}
 
-		s.Tree = files[0].Tree
-		if slices.ContainsFunc(files, func(f File) bool { return f.Tree != s.Tree }) {
-			return Selection{}, fmt.Errorf("several trees have the name %s: choose one with --tree", text.Path(word))
+		trees := slices.Compact(lists.Map(files, func(f File) string { return f.Tree }))
+		if len(trees) > 1 {
+			return Selection{}, &whichtree.Doubt{Trees: trees, Why: "several trees have the name " + text.Path(word)}
 		}
+
+		s.Tree = trees[0]
 		if len(files) > 1 {
-			s.Unclear = &NameError{word, files}
+			s.Unclear = &NameError{Name: word, Files: files, WithParts: true}
 		}
 
 		paths, err := c.withParts(ctx, s.Tree, files)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,8 +31,8 @@ func (c Client) Rollback(ctx context.Context, tree string, at history.Point, pat
 		return Edit{}, err
 	}
 	if meant.Unclear != nil {
-		files := lists.Map(meant.Unclear.Files, func(f File) string { return text.Path(f.Path) })
-		return Edit{}, fmt.Errorf("%w, by its path or with its version:\n  %s", meant.Unclear, strings.Join(files, "\n  "))
+		words := lists.Map(meant.Unclear.Files, func(f File) string { return text.Path(meant.Unclear.WordFor(f)) })
+		return Edit{}, fmt.Errorf("%w:\n  %s", meant.Unclear, strings.Join(words, "\n  "))
 	}
 
 	to, err := c.FindTree(ctx, meant.Tree, Hints{Changes: true, Paths: meant.Paths, From: at})
@@ -76,7 +77,11 @@ func (r *rollback) back(ctx context.Context, is *manifest.Manifest, rev manifest
 		paths = r.to.Paths
 	}
 
-	if changes, err = history.Back(was, is, paths); err != nil {
+	changes, err = history.Back(was, is, paths)
+	if err != nil && slices.ContainsFunc(paths, isPassing) {
+		err = fmt.Errorf("%w\nto get a deleted file back, name a revision before its deletion: `gatesync log` lists them", err)
+	}
+	if err != nil {
 		return nil, nil, fmt.Errorf("revision %d: %w", rev, err)
 	}
 	lost, err = r.daemon.fetchFor(ctx, changes)

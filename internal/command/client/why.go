@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/whichtree"
+	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/report/why"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -20,6 +24,31 @@ import (
 type NameError struct {
 	Name  string
 	Files []File
+	// WithParts is set if the command is to include endpoints and policies, which a path leaves out.
+	WithParts bool
+}
+
+// WordFor returns the argument that chooses one of the files.
+func (e *NameError) WordFor(chosen File) string {
+	p := manifest.Path(chosen.Path)
+	if !e.WithParts || len(kinds.PossibleParts(p)) == 0 {
+		return chosen.Path
+	}
+
+	own := kinds.AllNamesOf(p)
+	for _, other := range e.Files {
+		if other != chosen {
+			own = lists.Without(own, kinds.AllNamesOf(manifest.Path(other.Path)))
+		}
+	}
+
+	if versioned, ok := lists.Find(own, func(name string) bool { return strings.Contains(name, ":") }); ok {
+		return versioned
+	}
+	if slices.Contains(own, p.Base()) {
+		return p.Base()
+	}
+	return chosen.Path
 }
 
 func (e *NameError) Error() string {
@@ -59,7 +88,7 @@ func (c Client) Explain(ctx context.Context, tree, typed string) (Explanation, e
 	case len(files) == 1:
 		return c.ExplainFile(ctx, files[0])
 	case len(files) > 1:
-		return asPath, &NameError{typed, files}
+		return asPath, &NameError{Name: typed, Files: files}
 	case mayBeContext && status.Code(err) == codes.InvalidArgument:
 		return asPath, fmt.Errorf("%w\nno API has that context either, so check the spelling", err)
 	case inDoubt:
