@@ -133,7 +133,7 @@ func (d *Dir) Put(p manifest.Path, e manifest.Entry, content io.Reader) error {
 	}
 	if e.Kind == manifest.Symlink && d.LocalTarget != nil {
 		if target, unconnected := d.LocalTarget(e); unconnected == nil {
-			e.Target = target
+			e = linkTo(target)
 		}
 	}
 	if d.isWorkingTree() && !isOfGit(p) {

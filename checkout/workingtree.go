@@ -87,7 +87,11 @@ func (d *Dir) survey() (Versions, error) {
 			return fs.SkipDir
 		case isOurs: // a linked working tree has a file in place of the directory
 			return nil
+		case p.Base() == manifest.MarkerDir:
+			return fmt.Errorf("nothing was written, because %s is a replicated directory: name a repository that has none inside",
+				text.Path(filepath.Join(d.path, string(p.Dir()))))
 		}
+
 		found[p], err = d.entryAt(name, item)
 		return err
 	})
@@ -100,7 +104,7 @@ func (d *Dir) entryAt(name string, item fs.DirEntry) (manifest.Entry, error) {
 		return manifest.Entry{Kind: manifest.Dir}, nil
 	case item.Type() == fs.ModeSymlink:
 		target, err := d.root.Readlink(name)
-		return manifest.Entry{Kind: manifest.Symlink, Target: target}, err
+		return linkTo(target), err
 	case !item.Type().IsRegular():
 		return manifest.Entry{}, fmt.Errorf("%s is no file, folder or link: remove it", text.Path(filepath.Join(d.path, name)))
 	}
@@ -114,7 +118,12 @@ func (d *Dir) entryAt(name string, item fs.DirEntry) (manifest.Entry, error) {
 	return manifest.Entry{Kind: manifest.File, Digest: hasher.Digest(), Size: size}, errors.Join(err, file.Close())
 }
 
-// isInTheWay reports whether the staged entries need the place of a file.
+// linkTo returns the entry of a link, with all that SameContent compares.
+func linkTo(target string) manifest.Entry {
+	return manifest.Entry{Kind: manifest.Symlink, Target: target, Size: int64(len(target)), Digest: manifest.DigestOf([]byte(target))}
+}
+
+// isInTheWay reports whether the staged entries need the place of a path.
 func (d *Dir) isInTheWay(p manifest.Path) bool {
 	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
 		if d.staged[dir].IsLeaf() {
@@ -124,11 +133,14 @@ func (d *Dir) isInTheWay(p manifest.Path) bool {
 	return !d.staged[p].Absent()
 }
 
-// removeOutdated removes some files, and the folders that are empty then and no longer needed. It deletes them from found.
+// removeOutdated removes some files, and the folders that this empties or that are in the way. It deletes them from found.
+// Other empty folders stay, because an inner repository needs its own.
 func (d *Dir) removeOutdated(found, outdated Versions) error {
 	occupied := map[manifest.Path]bool{}
+	thinned := map[manifest.Path]bool{}
 	for _, p := range slices.Backward(slices.SortedFunc(maps.Keys(found), manifest.Compare)) {
-		isSpareFolder := found[p].IsDir() && !occupied[p] && !d.staged[p].IsDir()
+		isEmptyFolder := found[p].IsDir() && !occupied[p]
+		isSpareFolder := isEmptyFolder && !d.staged[p].IsDir() && (thinned[p] || d.isInTheWay(p))
 		if outdated[p].Absent() && !isSpareFolder {
 			occupied[p.Dir()] = true
 			continue
@@ -138,6 +150,7 @@ func (d *Dir) removeOutdated(found, outdated Versions) error {
 			return err
 		}
 		delete(found, p)
+		thinned[p.Dir()] = true
 	}
 	return nil
 }

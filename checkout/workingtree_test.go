@@ -77,3 +77,51 @@ func TestAStrangerKeepsItsFolder(t *testing.T) {
 		t.Errorf("the folder has %v: %v", names, err)
 	}
 }
+
+func TestALinkIsNoStrangerAtTheNextUpdate(t *testing.T) {
+	dir := t.TempDir()
+	link := manifest.Entry{Kind: manifest.Symlink, Mode: 0o777, Target: "v1", Size: 2, Digest: manifest.DigestOf([]byte("v1"))}
+	allAreStrangers := func(found Versions) (Versions, error) { return found, nil }
+
+	for range 2 {
+		d, err := OpenWorkingTree(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := d.Put("current", link, nil); err != nil {
+			t.Fatal(err)
+		}
+		if kept, err := d.Update(allAreStrangers); err != nil || len(kept) > 0 {
+			t.Fatalf("kept %q: %v", kept, err)
+		}
+	}
+}
+
+func TestOnlyEmptyFoldersInTheWayAreRemoved(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"inner/.git/refs", "a/b"} {
+		if err := os.MkdirAll(filepath.Join(dir, name), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if _, err := update(t, dir, "a"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "inner/.git/refs")); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAReplicatedDirectoryIsNotUpdated(t *testing.T) {
+	for _, tree := range []string{".", "deployment/server"} {
+		dir := t.TempDir()
+		if err := os.MkdirAll(filepath.Join(dir, tree, manifest.MarkerDir), 0o755); err != nil {
+			t.Fatal(err)
+		}
+
+		if _, err := update(t, dir, "a"); err == nil || !strings.Contains(err.Error(), "is a replicated directory") {
+			t.Errorf("with a tree at %s: %v", tree, err)
+		}
+	}
+}
