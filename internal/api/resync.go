@@ -45,6 +45,7 @@ func (s *localService) Resync(req *pb.ResyncRequest, stream grpc.ServerStreaming
 	r.links = s.cfg.Peers.Links()
 	r.request = req
 	r.blobs = s.cfg.Blobs
+	r.awaitImports = s.awaitWholeImports
 	r.justStarted = s.startedSince(req.GetBegunNs())
 	if req.GetDryRun() {
 		if !s.cfg.Log.Quorum() && !s.cfg.KnowsCommitted() {
@@ -83,6 +84,8 @@ type Resync struct {
 	lost     *lostChanges   // may be nil
 
 	applyRules func(context.Context) (*pb.ClusterRules, error) // may be nil; see Rules.Apply
+
+	awaitImports func(context.Context, []*trees.Tree) error
 
 	justStarted bool // the node has started after the command
 }
@@ -195,11 +198,11 @@ func (r Resync) converge(ctx context.Context, set *trees.Set, notes *pb.Summary)
 		return err
 	}
 
+	failed := r.awaitImports(ctx, r.Trees) // the other trees are brought up to date all the same
 	rev := r.Log.Revision()
 	for _, t := range current(r.Trees) {
 		t.Release.Retry()
 	}
-	var failed error
 	for i, t := range r.Trees {
 		var gateway release.Resynced
 		err := t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error {

@@ -116,17 +116,19 @@ func (w *waiter) awaitLoggedImports(ctx context.Context) error {
 		return nil
 	}
 
-	isArriving := func(view manifest.View) bool {
-		return w.sourceWorksOn(view) && w.sourceOf(view).GetHeldImport() == 0
-	}
 	hasSettled := func() bool {
 		w.partial = w.openImports()
-		return !slices.ContainsFunc(w.partial, isArriving)
+		return !slices.ContainsFunc(w.partial, w.isArriving)
 	}
 	if err := await.Poll(ctx, obstacleInterval, hasSettled); err != nil {
 		return fmt.Errorf("a first import is still being sent: %w", err)
 	}
 	return nil
+}
+
+// isArriving reports whether the rest of an import comes without a person's help.
+func (s *localService) isArriving(view manifest.View) bool {
+	return s.sourceWorksOn(view) && s.sourceOf(view).GetHeldImport() == 0
 }
 
 // sourceOf returns the newest report of the importer about a tree, or nil.

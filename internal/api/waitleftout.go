@@ -22,9 +22,7 @@ func (w *waiter) findLeftOut() (texts []string) {
 		if w.sourceWorksOn(view) && w.sourceOf(view).GetHeldImport() > 0 {
 			continue
 		}
-		source, _ := cluster.Find(w.cfg.Log.Members(), cluster.NodeID(view.Importer))
-		texts = append(texts, fmt.Sprintf("tree %s has only a part of its first import from %s: see `gatesync status`",
-			view.Tree, cmp.Or(source.Name, "a former member")))
+		texts = append(texts, w.describePart(view))
 	}
 
 	if beginsCommand(w.req) || len(w.settled) == 0 {
@@ -34,6 +32,13 @@ func (w *waiter) findLeftOut() (texts []string) {
 		texts = append(texts, w.unfitFiles(t)...)
 	}
 	return texts
+}
+
+// describePart says that the log has only a part of a tree's first import.
+func (s *localService) describePart(view manifest.View) string {
+	source, _ := cluster.Find(s.cfg.Log.Members(), cluster.NodeID(view.Importer))
+	return fmt.Sprintf("tree %s has only a part of its first import from %s: see `gatesync status`",
+		view.Tree, cmp.Or(source.Name, "a former member"))
 }
 
 // unfitFiles describes the files on this node that cannot be replicated.
