@@ -21,6 +21,7 @@ type rollback struct {
 	timeout time.Duration
 	to      Location        // the earlier state
 	named   []manifest.Path // see Selection
+	typed   []string        // the paths and names of the command
 }
 
 // Rollback prepares the edit that restores a tree, or some paths of it, as of a revision or a time.
@@ -39,7 +40,7 @@ func (c Client) Rollback(ctx context.Context, tree string, at history.Point, pat
 	if err != nil {
 		return Edit{}, err
 	}
-	r := &rollback{c, timeout, to, meant.Named}
+	r := &rollback{c, timeout, to, meant.Named, paths}
 	summary := fmt.Sprintf("rolled back to revision %d", to.Revision)
 	return Edit{Tree: to.Tree, Summary: summary, To: to.Revision, rollout: Rollout{AtOnce: true, undoes: true}, plan: r.plan}, nil
 }
@@ -68,6 +69,10 @@ func (r *rollback) back(ctx context.Context, is *manifest.Manifest, rev manifest
 	}
 	if was.Len() == 0 && is.Len() > 0 && len(r.to.Paths) == 0 {
 		return nil, nil, fmt.Errorf("tree %s was empty at revision %d: name the paths that should be deleted", r.to.Tree, rev)
+	}
+
+	if err := checkReplacedVersion(was, is, r.named, r.typed); err != nil {
+		return nil, nil, err
 	}
 
 	// A policy may have come and gone since. If no path is left, Back names one that is missing.
