@@ -47,10 +47,11 @@ func (g *Gate) servingFacts() serving.Facts {
 	}
 }
 
-// loadsFilesOfStart reports whether the follower awaits a file that it had found while the gateway was down. The caller holds the lock.
+// loadsFilesOfStart reports whether the follower awaits a file that it had found while the gateway was down, or has not
+// looked since. The caller holds the lock.
 func (g *Gate) loadsFilesOfStart() bool {
 	awaited := g.following.report.Awaited
-	return !awaited.IsZero() && !awaited.After(g.watching.watch.StoppedAt())
+	return g.following.wasDown || !awaited.IsZero() && !awaited.After(g.watching.watch.StoppedAt())
 }
 
 // gatewayFacts is servingFacts for any tree of the gateway, with what the node knows.

@@ -43,6 +43,7 @@ type following struct {
 	begun    time.Time         // the newest look
 	changed  time.Time         // the newest look that has found a change
 	ended    time.Time         // the look of the report
+	wasDown  bool              // the gateway, at the look of the report
 	disk     loop.Outlook      // at the newest look
 	revision manifest.Revision // of the view at that look
 
@@ -79,6 +80,7 @@ func (g *Gate) look() (busy bool, pause time.Duration) {
 		}
 	}
 	f.report, f.brief, f.ended = report, brief, facts.Now
+	f.wasDown = facts.Stopped
 	if g.hooks != nil && g.facts.Tracker.EndLook(report.Open) {
 		g.driver.wake.Send()
 	}
