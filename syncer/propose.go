@@ -137,7 +137,7 @@ func (s *Syncer) messageOf(e loop.Propose) string {
 	}
 
 	reason := s.deletionReason(e.Changes)
-	if person := s.approver.Load(); reason == "" && e.IsApproved && person != nil {
+	if person := s.approver.Load(); reason == "" && e.IsApproved && person != nil && *person != "" {
 		return "approved by " + *person
 	}
 	return reason

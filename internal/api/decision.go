@@ -106,7 +106,7 @@ func (s *localService) ruleTree(ctx context.Context, t *trees.Tree, d decision) 
 	if d.verb == loop.Restore && len(d.paths) > 0 {
 		s.showToSteward(ctx, t.Config.Name)
 	}
-	if actor := remote.ActorOf(ctx); d.verb == loop.Approve && actor.User != "" {
+	if actor := remote.ActorOf(ctx); d.verb == loop.Approve {
 		t.Current().Syncer.NameApprover(actor.String())
 	}
 	return t.Rule(ctx, d.verb, d.paths...)

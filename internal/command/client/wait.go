@@ -141,10 +141,17 @@ func (c Client) LimitToPaths(ctx context.Context, req *pb.WaitRequest, tree stri
 	}
 
 	meant, err := c.Select(ctx, tree, typed)
-	if _, isUnknown := errors.AsType[*UnknownNameError](err); isUnknown { // the file may be just about to appear
-		if c.limitToPaths(ctx, req, tree, typed) == nil {
-			return nil
+	_, isUnknown := errors.AsType[*UnknownNameError](err)
+	if isUnknown && c.limitToPaths(ctx, req, tree, typed) == nil { // the file was just about to appear
+		return nil
+	}
+
+	if isUnknown || len(meant.Named) > 0 { // a save that is under way may bring the API, or a new version of it
+		commit := &pb.WaitRequest{Tree: tree, OnlyTree: tree != "", OnlyCommit: true, TimeoutNs: req.GetTimeoutNs()}
+		if _, err := c.Wait(ctx, commit); err != nil {
+			return err
 		}
+		meant, err = c.Select(ctx, tree, typed)
 	}
 	if err != nil {
 		return err
