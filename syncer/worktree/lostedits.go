@@ -99,7 +99,9 @@ func closeIfRewritten(tx *sealed.Tx, u loop.Update) error {
 		return err
 	}
 	was, err := readRecord(tx.Bucket(bucketAncestor), string(u.Path), decodeAncestor)
-	if is := cmp.Or(u.Ancestor, &loop.Ancestor{}); err != nil || is.Stamp.MTime == was.Stamp.MTime && is.Revision == was.Revision {
+	is := cmp.Or(u.Ancestor, &loop.Ancestor{})
+	hasNewTime := is.Stamp.MTime != was.Stamp.MTime && !repair.IsOverwritten(e.Why) // the write that has lost such an edit brings one
+	if err != nil || !hasNewTime && is.Revision == was.Revision {
 		return err
 	}
 	e.Closed = 1
