@@ -240,7 +240,7 @@ func TestResyncSendsSingleEditsAndNamesTheUndo(t *testing.T) {
 	b := newBackupBed(t)
 	n := b.nodes[1]
 	n.stop()
-	for _, edit := range []string{`cp -p "$0/api/a" api`, "rm -r api/new", "echo c2 >api/c; rm api/d"} {
+	for _, edit := range []string{`cp "$0/api/a" api`, "rm -r api/new", "echo c2 >api/c; rm api/d"} {
 		b.shell(n, edit)
 		edited := b.read(n)
 		var result struct{ Files struct{ Undo string } }
@@ -254,6 +254,13 @@ func TestResyncSendsSingleEditsAndNamesTheUndo(t *testing.T) {
 		}
 		b.waitTree(time.Minute, b.current, b.nodes...)
 	}
+
+	// With its old time, the same file may be all that a backup undoes.
+	b.shell(n, `cp -p "$0/api/a" api`)
+	if a := n.ask("resync"); a.code != 4 {
+		t.Fatalf("resync exits with %d: %s", a.code, a.stderr)
+	}
+	b.waitTree(time.Minute, b.current, b.nodes[0])
 }
 
 //test:medium
