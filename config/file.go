@@ -157,7 +157,8 @@ func (r *fileReader) group(n *yaml.Node, to reflect.Value, key string) {
 		switch first, twice := read[name.Value]; {
 		case !ok:
 			group := listIndex.ReplaceAllString(prefix, "")
-			r.errs = append(r.errs, &UnknownKeyError{Place: Place{Line: name.Line}, Key: group + name.Value, Nearest: nearestKey(name.Value, known, group)})
+			meant := nearestKey(name.Value, known, group)
+			r.errs = append(r.errs, &UnknownKeyError{Place: Place{Line: name.Line}, Key: group + name.Value, Nearest: meant})
 		case twice:
 			r.errs = append(r.errs, &FileError{Place{Line: name.Line}, fmt.Sprintf("the key %q is already set in line %d: %s",
 				prefix+name.Value, n.Content[first].Line, keepOne(name.Value, n.Content[first+1], n.Content[i+1]))})

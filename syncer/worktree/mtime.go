@@ -50,7 +50,10 @@ func isTouched(st vfs.Stat, was loop.Ancestor) bool {
 	hasTime := func(mtime int64) bool {
 		return st.MTime == mtime || st.Ino != was.Stamp.Ino && st.MTime == mtime-mtime%int64(time.Second)
 	}
-	isOffer := st.Ino == was.Stamp.Ino && artifact.IsOffer(was.Stamp.MTime, st.MTime) // a node has shown the file to its own gateway again
-	isRepeated := hasTime(was.Entry.MTime)                                            // the tool that has made the revision has come to this node too
+
+	// A node has shown the file to its own gateway again.
+	isOffer := st.Ino == was.Stamp.Ino && artifact.IsOffer(was.Stamp.MTime, st.MTime)
+	// The tool that has made the revision has come to this node too.
+	isRepeated := hasTime(was.Entry.MTime)
 	return !hasTime(was.Stamp.MTime) && !isOffer && !isRepeated
 }

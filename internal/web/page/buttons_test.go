@@ -27,7 +27,7 @@ func TestPageOffersOnlyActionsThatCanSucceed(t *testing.T) {
 	}{
 		"refused edit":      {held("check", repair.Reason{}), "/held?node=gw3", "Discard 1 held change on gw3", "/act/approve"},
 		"left by a restore": {held("check", repair.Reason{Left: true}), "/held?node=gw3", "/act/approve", "/act/retry"},
-		"first import":      {held("check", repair.Reason{Import: true}), "/held?node=gw3", "/act/restore?node=gw3&tree=server&path=a", "restore?node=gw3&tree=server "},
+		"first import":      {held("check", repair.Reason{Import: true}), "/held?node=gw3", "on gw3…", "restore?node=gw3&tree=server "},
 		"unconnected link":  {held("unlinked", repair.Reason{}), "/held?node=gw3", "/act/retry", "/act/restore"},
 		"conflict":          {asIs, "/conflicts?node=gw3", "Use on all nodes", "Restore"},
 		"copy of a join":    {joined, "/conflicts?node=gw3", "Use on all nodes", "lost to"},
