@@ -73,6 +73,7 @@ func (b *rsyncBed) run(line ...string) answer {
 	cmd := exec.Command(line[0], line[1:]...)
 	cmd.Dir = b.src
 	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+b.state, "XDG_CACHE_HOME="+b.state, "GATESYNC_FREE_RESERVE=1MB", "RSYNC_RSH="+b.ssh)
+	cmd.Env = append(cmd.Env, "LC_ALL=C.UTF-8") // in another locale, rsync escapes names
 	return runCommand(cmd)
 }
 

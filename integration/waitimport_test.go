@@ -44,6 +44,7 @@ func TestWaitFailsForAnEditThatTheDataDiskCannotTake(t *testing.T) {
 	t.Parallel()
 	const reserve = "free_reserve: 900000GB\n"
 	n := newCluster(t, 1).nodes[0]
+	n.waits() // without room, the log could not get its tree
 	n.settings("trees:", reserve+"trees:")
 	n.term()
 	n.start()
