@@ -322,10 +322,10 @@ func beatenFiles(w *world, e loop.Propose) (files []newFile) {
 
 func asAdded(files []newFile, onlyMoves bool) (added []addedFile) {
 	for _, f := range files {
-		twice := onlyMoves && slices.ContainsFunc(added, func(a addedFile) bool { return a.path == f.path && a.what == f.what })
-		if !twice {
-			added = append(added, addedFile{f, onlyMoves})
+		if onlyMoves { // of equal writes the last one counts, because it may have brought a removed file back
+			added = slices.DeleteFunc(added, func(a addedFile) bool { return a.path == f.path && a.what == f.what })
 		}
+		added = append(added, addedFile{f, onlyMoves})
 	}
 	return added
 }
