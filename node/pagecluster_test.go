@@ -68,7 +68,7 @@ func TestPageShowsAConflictOfAnotherNode(t *testing.T) {
 	}
 	home := read(opened.GetLink(), "/conflicts")
 	list := read(linkTo("/conflicts", home), "/conflict?node=gw3")
-	conflict := read(linkTo(`/conflict\?`, list), "<del>the winner</del>", "<ins>the loser</ins>")
+	conflict := read(linkTo(`/conflict\?`, list), "<del>the <mark>winn</mark>er</del>", "<ins>the <mark>los</mark>er</ins>")
 	read(linkTo(`/file\?`, conflict), "<del>first</del>", "<ins>the winner</ins>", "2 nodes</b> agree", "/conflicts?node=gw3")
 	read("/nodes", "3 of 3 gateways ready", "1 in conflict")
 }
