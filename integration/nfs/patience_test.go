@@ -1,6 +1,8 @@
 package nfs
 
 import (
+	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -22,12 +24,23 @@ func (s *farm) requireNoJobs() {
 	}
 }
 
-// Outages that end, a server that flaps and a full export restart nothing. An outage that lasts does.
+// addEmptyFolder returns right after a commit, because a gateway has nothing to load for it.
+func (s *farm) addEmptyFolder(n *node, number int) {
+	s.b.t.Helper()
+	disk := &carbonDisk{home: s.units[n].home}
+	folder := disk.file(fmt.Sprintf("server/empty%d", number))
+
+	s.b.check(withinAsGateway(time.Minute, func() error { return os.Mkdir(folder, 0o755) }))
+	n.must("wait")
+}
+
+// Outages that end, a server that flaps and a full export restart nothing, also just after a change. An outage that lasts does.
 func TestPromise_Available_OnlyALastingOutageRestartsGateways(t *testing.T) {
 	s := newBed(t).farm(2, v4hard)
 	s.traffic(1)
 
-	for _, seconds := range []time.Duration{5, 40, 90, 20, 20, 20} {
+	for round, seconds := range []time.Duration{5, 40, 90, 20, 20, 20} {
+		s.addEmptyFolder(s.nodes[0], round)
 		s.b.server.vanish()
 		time.Sleep(seconds * time.Second)
 		s.b.server.reappear()

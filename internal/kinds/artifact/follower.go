@@ -55,6 +55,9 @@ type Report struct {
 	Running map[manifest.Path]string
 }
 
+// AnswersAll reports whether the gateway tells what it runs, and has no file left to load.
+func (r Report) AnswersAll() bool { return r.Silent == "" && r.Open.IsZero() && r.Pending == 0 }
+
 // Of returns the state of a file with some content. That may be newer than the look.
 func (r Report) Of(p manifest.Path, content manifest.Digest) Item {
 	if it, ok := lists.Find(r.Items, func(it Item) bool { return it.Path == string(p) }); ok {

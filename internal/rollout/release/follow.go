@@ -46,6 +46,7 @@ type following struct {
 	wasDown  bool              // the gateway, at the look of the report
 	disk     loop.Outlook      // at the newest look
 	revision manifest.Revision // of the view at that look
+	answered manifest.Revision // see Gate.Answered
 
 	dropped artifact.Dropped // belongs to the goroutine
 }
@@ -81,6 +82,9 @@ func (g *Gate) look() (busy bool, pause time.Duration) {
 	}
 	f.report, f.brief, f.ended = report, brief, facts.Now
 	f.wasDown = facts.Stopped
+	if report.AnswersAll() {
+		f.answered = report.Placed
+	}
 	if g.hooks != nil && g.facts.Tracker.EndLook(report.Open) {
 		g.driver.wake.Send()
 	}

@@ -29,6 +29,7 @@ const (
 // TreeFacts is what the node knows about a tree without touching its directory.
 type TreeFacts struct {
 	Revision  manifest.Revision  // of the cluster, so other trees change it too
+	Answered  manifest.Revision  // up to which the gateway has said that it has the files, or 0
 	Manifest  *manifest.Manifest // nil if it is unknown
 	HasFiles  bool               // the cluster has entries in it
 	Rejected  bool               // its directory is held as unknown or emptied
@@ -300,6 +301,12 @@ func (g *Guard) health(at relocate.State, tree TreeFacts) Health {
 	return health
 }
 
+// mayHaveMissedChange reports whether nothing shows that the tree's last change came before a failure of the mount.
+// The gateway can answer for a change before the next probe is due.
+func (g *Guard) mayHaveMissedChange(tree TreeFacts) bool {
+	return tree.Revision > max(g.seenUpTo, tree.Answered)
+}
+
 // addOutage completes the status of a tree whose mount has failed.
 func (g *Guard) addOutage(s *Status, health Health) {
 	delay, memory := g.owner.Settings().StandbyDelay(), g.recalled()
@@ -324,7 +331,7 @@ func (g *Guard) publish(in Input, tree TreeFacts, due Action) {
 		Back:    in.Active && g.state.Answering >= backTime,
 
 		MountStalled: in.Health == Unreachable && g.state.Failing >= stallTime, Due: due,
-		Outdated: tree.Revision > g.seenUpTo || in.Health.HidesFiles(),
+		Outdated: g.mayHaveMissedChange(tree) || in.Health.HidesFiles(),
 	}
 	if g.prober != nil {
 		s.Mount = g.prober.dir

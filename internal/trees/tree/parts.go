@@ -268,6 +268,7 @@ func (p *parts) Facts() (f standby.TreeFacts) {
 	t := p.Current()
 	view, known := t.Release.View(p.name)
 	f.Revision, f.Manifest, f.HasFiles = view.Revision, view.Manifest, known && view.Manifest.Len() > 0
+	f.Answered = t.Release.Answered()
 	lost, bare := t.Syncer.Worktree().Root().State()
 	f.Rejected = bare
 	f.Unreachable = lost != ""
