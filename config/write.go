@@ -84,7 +84,7 @@ listen: {{q .Listen}}
 
 # Whether gateways beside this node may edit its trees: any, or never. With never,
 # no edit is sent to the cluster. The setting edits says what happens instead. With
-# repair, the committed file is restored at once and the edit becomes a saved copy. With
+# repair, the committed file is put back at once and the edit becomes a saved copy. With
 # report, the edit stays until the next revision of the path, and status shows it.
 {{if .WritePolicy}}write: {{.WritePolicy}}{{else}}# write: any{{end}}
 {{if .Edits}}edits: {{.Edits}}{{else}}# edits: repair{{end}}

@@ -24,7 +24,7 @@ func Back(was, is *manifest.Manifest, paths []manifest.Path) ([]manifest.Committ
 		if len(paths) > 0 && !ch.New.Absent() {
 			for dir := ch.Path.Dir(); dir != "" && !Within(dir, paths) && !is.Entry(dir).IsDir() && !above[dir]; dir = dir.Dir() {
 				if now, ok := is.Get(dir); ok {
-					return nil, fmt.Errorf("%s is a %s now, so %s cannot be restored alone: name %s, too",
+					return nil, fmt.Errorf("%s is a %s now, so %s cannot be put back alone: name %s, too",
 						dir, now.Entry.Kind, ch.Path, dir)
 				}
 				above[dir] = true

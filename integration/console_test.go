@@ -218,7 +218,7 @@ func (v consoleVisit) approveADeletion() {
 	v.reloadUntil(button)
 	v.shows("held", "gw2")
 	v.press(`a[href*="/act/restore"][href*="old-00.xml"]`)
-	v.shows("restore", "Restore 1 file on gw2")
+	v.shows("restore", "Put 1 file back on gw2")
 	v.confirm("restore", "Put the cluster's version of 1 path back on gw2")
 	second.waitForFile(name(0), name(0))
 	remove(0, 0, 23) // only waits

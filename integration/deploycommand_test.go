@@ -193,7 +193,7 @@ func TestDeployPutsBack(t *testing.T) {
 		fail func(t *testing.T)
 	}{
 		{"the command fails", func(t *testing.T) {
-			expectAnswer(t, n.deploy(half+"; exit 4", "--json"), 1, `"command_exit": 4`, "the tree was restored (5 paths)")
+			expectAnswer(t, n.deploy(half+"; exit 4", "--json"), 1, `"command_exit": 4`, "the tree was put back (5 paths)")
 		}},
 		{"the command fails in a new root", func(t *testing.T) {
 			expectAnswer(t, n.deploy(`cp -a "$T" "$T.new"; rm -r "$T"; mv "$T.new" "$T"; `+half+"; false"), 1, "restored")

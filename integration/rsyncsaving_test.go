@@ -29,7 +29,7 @@ func TestRsyncPutsARunBackWithThePrintedCommand(t *testing.T) {
 	files(t, b.ours, map[string]string{"d/a": "edited", "d/own": "made here"})
 	before := b.listing(b.ours)
 	for range 2 { // a restored edit is an edit again
-		said := b.expect(0, "saved files (3)", "-a", "--delete", "two/", "d").stderr
+		said := b.expect(0, "saved copies (3)", "-a", "--delete", "two/", "d").stderr
 		b.must(sameFiles(b.src+"/two", b.ours+"/d"))
 		if a := b.run("sh", "-c", gatesync+regexp.MustCompile(" conflicts restore .*").FindString(said)); b.listing(b.ours) != before {
 			t.Fatalf("%+v leaves\n%s", a, b.listing(b.ours))
@@ -52,7 +52,7 @@ copy s/ v/d; for n in 1 2 3 4 5; do head -c 1M /dev/urandom >v/d/cache$n; copy -
 head -c 41M /dev/urandom >s/big; copy s/ v/d; saved
 truncate -s 39M s/big; copy s/ v/d; saved
 rm s/big; cat /dev/zero >v/d/cache; copy -q --delete s/ v/d; saved; du -sm v`, "0 cache3 cache4 cache5 11 cache3 cache4 cache5 0 0 1 v")
-	if !strings.Contains(a.stderr, "2 of the deleted files are not saved") {
+	if !strings.Contains(a.stderr, "2 of the deleted files have no saved copy") {
 		t.Error(a.stderr)
 	}
 }

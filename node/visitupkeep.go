@@ -65,7 +65,7 @@ func (n *Node) doUpkeep(ctx context.Context) {
 		n.logger.Warn("this node's certificates could not be brought up to date", "err", err)
 	}
 	if err := n.cleanUpIfDue(ctx); err != nil {
-		n.logger.Warn("cannot save the time of the cleanup", "err", err)
+		n.logger.Warn("cannot store the time of the cleanup", "err", err)
 	}
 	if err := n.log.CompactIfDue(); err != nil {
 		n.logger.Warn("cannot compact the log now", "err", err)

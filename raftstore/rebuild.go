@@ -167,7 +167,7 @@ func (s *Store) endRebuild() {
 		err = s.disk.Set(voteFloorKey, nil)
 	}
 	if err != nil {
-		s.logger.Warn("cannot save that the log is rebuilt; the next start notes it", "err", err)
+		s.logger.Warn("cannot store that the log is rebuilt; the next start notes it", "err", err)
 	}
 	s.voteFloor.Store(nil)
 }

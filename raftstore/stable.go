@@ -55,7 +55,7 @@ func (s *retryingStableStore) save(do func() error) error {
 		err := s.halt(do())
 		if err == nil {
 			if s.trouble.Swap(nil) != nil {
-				s.logger.Info("Raft's term and vote can be saved again")
+				s.logger.Info("Raft's term and vote can be stored again")
 			}
 			return nil
 		}
@@ -65,10 +65,10 @@ func (s *retryingStableStore) save(do func() error) error {
 		}
 		why := err.Error()
 		if s.trouble.Swap(&why) == nil {
-			s.logger.Error("Raft's term or vote cannot be saved; this node stays silent until it can", "err", err)
+			s.logger.Error("Raft's term or vote cannot be stored; this node stays silent until it can", "err", err)
 		}
 		if again == nil {
-			await.Offer(s.failed, fmt.Errorf("the log's disk has failed: Raft's term or vote cannot be saved: %w", err))
+			await.Offer(s.failed, fmt.Errorf("the log's disk has failed: Raft's term or vote cannot be stored: %w", err))
 		}
 		select {
 		case <-again:

@@ -111,7 +111,7 @@ func (s *Store) Silent() bool { return s.stream.fenced() != 0 }
 // Trouble returns why this node cannot write its log, and "" if it can.
 func (s *Store) Trouble() string {
 	if why := s.stable.trouble.Load(); why != nil {
-		return "Raft's term or vote cannot be saved in " + s.cfg.Dir + ": " + *why + "; this node stays silent until it can"
+		return "Raft's term or vote cannot be stored in " + s.cfg.Dir + ": " + *why + "; this node stays silent until it can"
 	}
 	if s.stream.fenced()&diskHangs != 0 {
 		return "the disk of " + s.cfg.Dir + " hangs: a write has been stuck for " + s.cfg.Tuning.Stall.String() +

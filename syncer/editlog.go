@@ -17,7 +17,7 @@ func (s *Syncer) logEdit(e loop.Remember) {
 func (s *Syncer) logRepairs(e loop.Apply) {
 	for _, step := range e.Steps {
 		if step.Repair && !s.alreadyLogged(step.Path) {
-			s.logger.Warn("a local edit is not proposed: the committed file is restored, and the edit becomes a saved copy",
+			s.logger.Warn("a local edit is not proposed: the committed file is put back, and the edit becomes a saved copy",
 				"path", step.Path)
 		}
 	}

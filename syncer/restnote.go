@@ -56,10 +56,10 @@ func (s *Syncer) readRest() (rest repair.Rest, err error) {
 		return rest, nil
 	}
 	if err != nil {
-		return rest, fmt.Errorf("read what a restore has left: %w", err)
+		return rest, fmt.Errorf("read what `restore` has left: %w", err)
 	}
 	if err := json.Unmarshal(b, &rest); err != nil {
-		s.logger.Warn("the note about what a restore has left is damaged", "err", err)
+		s.logger.Warn("the note about what `restore` has left is damaged", "err", err)
 	}
 	return rest, nil
 }

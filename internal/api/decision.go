@@ -186,7 +186,7 @@ func (s *localService) restHints(ctx context.Context, list []*trees.Tree, restor
 		h, _ := s.heldIn(ctx, t) // a tree that does not answer gets no hint
 		for p, n := range h.Notes {
 			if repair.ParseReason(n.Why).Left && (len(restored) == 0 || !history.Within(p, restored)) {
-				hints = append(hints, "tree "+h.name+": the changes that a restore has left stay held until you restore or approve them: "+
+				hints = append(hints, "tree "+h.name+": the changes that `restore` has left stay held until you discard or approve them: "+
 					"see `gatesync held`")
 				break
 			}

@@ -124,7 +124,7 @@ func (s *localService) leave(ctx context.Context, force bool) error {
 	}
 	if l.Save != nil {
 		if err := l.Save(); err != nil {
-			return fmt.Errorf("this node cannot save that it leaves: %w", err)
+			return fmt.Errorf("this node cannot store that it leaves: %w", err)
 		}
 	}
 	req.Commit = true

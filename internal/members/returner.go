@@ -78,7 +78,7 @@ func (r *Returner) saveChoice() {
 	}
 	if m, ok := cluster.Find(r.Members.log.Members(), r.Members.self); ok {
 		if err := r.SaveChoice(m.Wish, m.Standby); err != nil {
-			r.Logger.Warn("cannot save this node's role", "err", err)
+			r.Logger.Warn("cannot store this node's role", "err", err)
 		}
 	}
 }

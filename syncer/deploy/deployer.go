@@ -409,7 +409,7 @@ func (d *Deployer) Abort(ctx context.Context, id, why string) (putBack int, err 
 
 func (d *Deployer) startAbort(r Record, why string) error {
 	r.Phase, r.Why = Aborting, why
-	d.cfg.Logger.Warn("a deployment is aborted, so the tree is restored", "tree", d.cfg.Name, "id", r.ID, "why", why)
+	d.cfg.Logger.Warn("a deployment is aborted, so the tree is put back", "tree", d.cfg.Name, "id", r.ID, "why", why)
 	defer d.wake.Send()
 	return d.gate().SaveDeployment(&r)
 }

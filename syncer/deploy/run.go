@@ -43,11 +43,11 @@ const (
 func Aftermath(putBack int, pending error) string {
 	switch {
 	case pending != nil:
-		return fmt.Sprintf("the tree is not restored yet; the daemon keeps trying, and replicates nothing meanwhile: %v", pending)
+		return fmt.Sprintf("the tree is not put back yet; the daemon keeps trying, and replicates nothing meanwhile: %v", pending)
 	case putBack == 0:
 		return "the tree is unchanged"
 	}
-	return fmt.Sprintf("the tree was restored (%s); `gatesync conflicts` lists the changed content", text.Plural(putBack, "path"))
+	return fmt.Sprintf("the tree was put back (%s); `gatesync conflicts` lists the changed content", text.Plural(putBack, "path"))
 }
 
 // Run ends deployments that are committed, aborted, abandoned or over their time, until ctx ends.

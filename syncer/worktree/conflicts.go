@@ -119,7 +119,7 @@ func (t *Tree) WhyUnusable(c Conflict, committed *manifest.Manifest) string {
 func (t *Tree) settledLook(ctx context.Context, root vfs.FS, p manifest.Path) (loop.Observation, error) {
 	for {
 		if _, err := root.Lstat(p.Dir()); errors.Is(err, fs.ErrNotExist) {
-			return loop.Observation{}, fmt.Errorf("its directory %q is gone: make it, then restore again", p.Dir())
+			return loop.Observation{}, fmt.Errorf("its directory %q is gone: make it, and run the command again", p.Dir())
 		}
 		obs, _ := t.Look(ctx, root, loop.LookAt{Path: p}, true, t.cfg.Blobs)
 		switch obs.Result {

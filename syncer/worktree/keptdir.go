@@ -122,7 +122,7 @@ func (k *rootKeeper) noteLastUse() {
 
 	place.UsedUntil = k.install.now().Add(-fileClockLag).UnixNano()
 	if err := k.savePlace(place); err != nil {
-		k.logger.Warn("cannot save until when the tree's directory was in use", "err", err)
+		k.logger.Warn("cannot store until when the tree's directory was in use", "err", err)
 	}
 }
 

@@ -178,7 +178,7 @@ func (a *applier) putBack(j *stepJob, differs string) error {
 	default:
 		return err
 	}
-	a.t.logger.Info("a file that was to be removed had changed, so it was restored",
+	a.t.logger.Info("a file that was to be removed had changed, so it was put back",
 		"path", j.step.Path, "differs", differs)
 	j.surprise("it was changed a moment ago (%s)", differs)
 	return nil

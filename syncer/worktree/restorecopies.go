@@ -57,7 +57,7 @@ func (t *Tree) nextGroup(ids []string) (group []Conflict, _ error) {
 // path that cannot be looked at, which then fails the next group.
 func (t *Tree) restoreGroup(ctx context.Context, group []Conflict) (paths []manifest.Path, failed error) {
 	if t.cfg.Edits != manifest.EditsOffered {
-		return nil, fmt.Errorf("%q: this node's tree takes no edits (write: never), and a restored file is an edit: "+
+		return nil, fmt.Errorf("%q: this node's tree takes no edits (write: never), and a saved copy would come back as an edit: "+
 			"`gatesync conflicts show %s` prints it, write it on a node that takes edits", group[0].Path, group[0].ID)
 	}
 	g, done, err := t.root.BorrowVerified()
@@ -84,7 +84,7 @@ func (t *Tree) restoreGroup(ctx context.Context, group []Conflict) (paths []mani
 	var written Job
 	for i, j := range jobs {
 		if err := j.editError(); err != nil {
-			failed = cmp.Or(failed, fmt.Errorf("%q was not restored: %w; try again", group[i].Path, err))
+			failed = cmp.Or(failed, fmt.Errorf("%q was not put back: %w; try again", group[i].Path, err))
 			continue
 		}
 		paths = append(paths, group[i].Path)

@@ -29,7 +29,7 @@ When two nodes change the same path at the same time, the change that is committ
 first wins on all nodes. The saved copy of the other one is called a conflict.
 
 In the data directory of a push target (see ` + "`gatesync receive`" + `), the saved copies are
-the local files that pushes have replaced, and those that ` + "`gatesync rsync`" + ` has saved.`,
+the local files that pushes or ` + "`gatesync rsync`" + ` have replaced or deleted.`,
 		Example: `  gatesync conflicts
   gatesync conflicts show ID > mine.xml
   gatesync conflicts restore ID
@@ -41,13 +41,13 @@ the local files that pushes have replaced, and those that ` + "`gatesync rsync`"
 	ls := a.jsonFlag(&cobra.Command{
 		Use: "list", Short: "List the saved copies",
 		Long: `List the saved copies of a node: id, tree, path, size, and why each
-was saved.`,
+was kept.`,
 		Example: "  gatesync conflicts list --json",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.listConflicts(cmd, on) },
 	})
 	show := &cobra.Command{
 		Use: "show ID", Short: "Print the content of a saved copy",
-		Long: "Print the saved content unchanged, so that you can compare it or store it elsewhere.\n" +
+		Long: "Print the content unchanged, so that you can compare it or store it elsewhere.\n" +
 			`--json prints it in the field "content_base64".`,
 		Example: "  gatesync conflicts show ID | diff - orders.xml",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -67,13 +67,13 @@ was saved.`,
 	on.nodeFlag(a.jsonFlag(show))
 	cmd.AddCommand(ls, show,
 		a.resolveConflicts("restore", "Send saved copies to all nodes, as new edits", "restored",
-			`Write the saved content to its path in the node's tree. Like any other edit, it
+			`Write a saved copy to its path in the node's tree. Like any other edit, it
 is replicated to all nodes. The content that it replaces stays in the history.
 This is the opposite of `+"`gatesync restore`"+`, which discards a local change.
 
-With the --data-dir of `+"`gatesync rsync`"+`, restore its saved files. ID may name a whole run.`),
+With the --data-dir of `+"`gatesync rsync`"+`, put its files back. ID may name a whole run.`),
 		a.resolveConflicts("drop", "Delete saved copies", "dropped",
-			"Delete the saved content. The trees do not change."))
+			"Delete the saved copies. The trees do not change."))
 	return a.jsonFlag(cmd)
 }
 

@@ -87,7 +87,7 @@ the result is reported as publish reports it.
 
 Nothing is committed if the command fails, is interrupted or runs longer than
 --timeout, if the check refuses the files, or if another node has changed one of
-them meanwhile. The tree is then restored, and the changed content is kept as
+them meanwhile. The tree is then put back, and the changed content is kept as
 saved copies. With --json, the command's output goes to standard error.
 
 For several steps, as in Ansible, use deploy begin and deploy commit.`,
@@ -184,7 +184,7 @@ func (a *app) deployCommitCmd() *cobra.Command {
 		Use:   "commit",
 		Short: "Commit everything that has changed since deploy begin, as one revision",
 		Long: `Commit everything that has changed in the tree since deploy begin as one revision, and
-wait for the nodes as publish does. If that is not possible, the tree is restored,
+wait for the nodes as publish does. If that is not possible, the tree is put back,
 and the changed content is kept as saved copies. The command fails if the deployment
 has timed out or was aborted.`,
 		Example: `  gatesync deploy commit --wait all`,
@@ -212,8 +212,8 @@ type jsonAbort struct {
 func (a *app) deployAbortCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "abort",
-		Short: "End a deployment and restore the tree",
-		Long: `End a deployment without a commit. The tree is restored, and the changed content is
+		Short: "End a deployment and put the tree back",
+		Long: `End a deployment without a commit. The tree is put back, and the changed content is
 kept as saved copies. A command that runs under gatesync deploy is stopped first.
 It is no error if no deployment is open.`,
 		Example: `  gatesync deploy abort`,

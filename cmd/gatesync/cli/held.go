@@ -151,7 +151,7 @@ func (a *app) heldAdvice(items []*pb.HeldItem) string {
 
 	advice := ""
 	if canRestore {
-		advice += "`gatesync restore [PATH…]` restores the cluster's files " + where + ", and the local ones become saved copies.\n"
+		advice += "`gatesync restore [PATH…]` puts the cluster's files back " + where + ", and the local ones become saved copies.\n"
 	}
 	if canApprove {
 		advice += "`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n"

@@ -131,7 +131,7 @@ func (a *app) dryJoin(cmd *cobra.Command, f *joinFlags, members []string, tokenF
 
 func (a *app) printDryRun(f *gatewayFlags, previews []up.Preview) error {
 	for _, p := range previews {
-		fmt.Fprintf(a.textOut(), "tree %s in %s: %s would be replaced and saved, %d added, %d held\n",
+		fmt.Fprintf(a.textOut(), "tree %s in %s: %s would be replaced and kept as saved copies, %d added, %d held\n",
 			p.Tree, text.Path(p.Path), text.Plural(len(p.Replaced), "file"), len(p.Added), len(p.Held))
 		show := func(label string, paths []manifest.Path) {
 			for _, path := range paths {

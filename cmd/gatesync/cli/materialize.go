@@ -342,7 +342,7 @@ func (m *materialization) finish() error {
 	switch {
 	case h.GetRevision() <= h.GetKnown():
 	case h.GetKnown() == 0:
-		fmt.Fprintln(a.textOut(), "the daemon stopped before it saved its commit position, so the latest revisions may not be committed")
+		fmt.Fprintln(a.textOut(), "the daemon stopped before it stored its commit position, so the latest revisions may not be committed")
 	default:
 		fmt.Fprintf(a.textOut(), "revisions after %s are only in this node's log, and may not have been committed when its daemon stopped; "+
 			"--revision %d excludes them\n", text.Count(h.GetKnown()), h.GetKnown())

@@ -33,7 +33,7 @@ func (a *app) restoreCmd() *cobra.Command {
 		"Discard the held changes (see `gatesync held`) at and below the given paths, by\n"+
 			"writing the cluster's files again. Without PATH, discard all of them. The\n"+
 			"local content becomes a saved copy (see `gatesync conflicts`).\n\n"+
-			"A restore commits nothing. The changes that it leaves stay held until you discard\n"+
+			"This command commits nothing. The changes that it leaves stay held until you discard\n"+
 			"or approve them. Without PATH, it refuses to remove a tree's first import.\n\n"+
 			"To undo a committed change, use `gatesync revert`. For a backup, use\n`gatesync restore-cluster`.", "restored")
 }

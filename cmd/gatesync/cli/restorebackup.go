@@ -16,7 +16,7 @@ const maxBackupHeader = 1 << 20
 // mistakenBackup returns an error that points to restore-cluster if an argument of restore is a backup.
 func mistakenBackup(args []string) error {
 	if file, ok := lists.Find(args, isBackup); ok {
-		return fmt.Errorf("%s is a backup, and restore only discards held changes: "+
+		return fmt.Errorf("%s is a backup, and this command only discards held changes: "+
 			"`gatesync restore-cluster %s` makes a cluster from it", text.Path(file), text.Quote(file))
 	}
 	return nil

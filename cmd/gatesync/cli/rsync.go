@@ -28,8 +28,8 @@ func (a *app) rsyncCmd() *cobra.Command {
 		Short: "Copy files with rsync's command line, output and exit codes",
 		Long: `Copy files on this machine, or over ssh to or from a host that has gatesync.
 SRC/ copies the content of a directory, and SRC the directory itself. Unlike rsync,
-gatesync holds mass deletions, and saves the files that it deletes and the edits
-that it replaces. ` + "`gatesync conflicts restore`" + ` restores them.
+gatesync holds mass deletions, and keeps saved copies of the files that it deletes and
+the edits that it replaces. ` + "`gatesync conflicts restore`" + ` puts them back.
 
 --no-OPTION turns an option off. An option that is not listed here is refused.
 

@@ -33,7 +33,7 @@ func (a *app) listKept(on nodeChoice) error {
 		return []string{k.ID, k.Tree, stamp(k.Time), text.Size(k.Lost.Size), text.Path(string(k.Path)), k.Why}
 	})
 	fmt.Fprintln(a.textErr(), a.advise("\n`gatesync conflicts show ID` prints the content; `drop ID` deletes it; "+
-		"`restore ID` restores a file of `gatesync rsync`, and without the last part of the ID its whole run"))
+		"`restore ID` puts back a file of `gatesync rsync`, and without the last part of the ID its whole run"))
 	return a.printFacts(facts)
 }
 
@@ -76,7 +76,7 @@ func (a *app) restoreKept(ctx context.Context, list []target.KeptCopy) (restored
 			continue
 		}
 		show := a.advise("`gatesync conflicts show " + k.ID + "` prints it")
-		failures = errors.Join(failures, fmt.Errorf("%s is not restored: %w (%s)", text.Path(string(k.Path)), err, show))
+		failures = errors.Join(failures, fmt.Errorf("%s is not put back: %w (%s)", text.Path(string(k.Path)), err, show))
 	}
 	if err := transfer.Restore(ctx, files, host); err != nil {
 		return restored, errors.Join(failures, err)

@@ -59,7 +59,7 @@ func TestRestoreOfFilesThatTheReleaseHasSaved(t *testing.T) {
 			}
 			left, err := os.ReadDir(data + "/saved")
 			if check(err); !c.wantsOlder {
-				if r.code != 1 || len(left) != 4 || !strings.Contains(r.stderr, "d/older is not restored") {
+				if r.code != 1 || len(left) != 4 || !strings.Contains(r.stderr, "d/older is not put back") {
 					t.Error(r, left)
 				}
 				return

@@ -229,7 +229,7 @@ func (a *app) checkNoConflicts(ctx context.Context, tree string) error {
 	s, err := a.daemonStatus(ctx)
 	for _, t := range s.Trees {
 		if t.Name == tree && t.Conflicts > 0 {
-			return fmt.Errorf("tree %s has %s on this node: restore or drop what `gatesync conflicts` lists, or add --force",
+			return fmt.Errorf("tree %s has %s on this node: use or drop what `gatesync conflicts` lists, or add --force",
 				tree, text.SavedCopies(t.Conflicts))
 		}
 	}

@@ -99,7 +99,7 @@ func (a *app) applyChanges(ctx context.Context, f *upFlags) error {
 		return nil
 	}
 	if err := f.asked.Save(datadir.Dir(a.dataDir)); err != nil { // a full disk must not keep the node from serving
-		fmt.Fprintf(a.Stderr, "cannot save the flags for the next time: %v\n", err)
+		fmt.Fprintf(a.Stderr, "cannot store the flags for the next time: %v\n", err)
 	}
 	return nil
 }

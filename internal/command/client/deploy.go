@@ -176,7 +176,7 @@ func releaseIfRevoked(ctx context.Context, lock *os.File) {
 	}
 }
 
-const putBackAtStart = "the daemon does not answer; it restores the tree when it runs again"
+const putBackAtStart = "the daemon does not answer; it puts the tree back when it runs again"
 
 // abandon aborts a deployment whose command has failed, and returns the error for both.
 func (c Client) abandon(ctx context.Context, o DeployOptions, cause error) error {

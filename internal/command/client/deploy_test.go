@@ -17,7 +17,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-var errPutBack = errors.New("the tree was restored")
+var errPutBack = errors.New("the tree was put back")
 
 // refusingDaemon refuses the commit of a deployment, and answers when the lock is free.
 type refusingDaemon struct {

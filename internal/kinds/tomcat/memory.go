@@ -40,7 +40,7 @@ func (f *follower) save(always bool) {
 		err = f.tree.Save(whole)
 	}
 	if err != nil {
-		f.tree.Logger.Warn("cannot save what Tomcat has deployed, so its WARs are not confirmed after a restart of the daemon", "err", err)
+		f.tree.Logger.Warn("cannot store what Tomcat has deployed, so its WARs are not confirmed after a restart of the daemon", "err", err)
 	}
 }
 

@@ -486,7 +486,7 @@ func (f *follower) save() {
 		err = f.tree.Save(data)
 	}
 	if err != nil {
-		f.tree.Logger.Warn("cannot save what the gateway has confirmed", "err", err)
+		f.tree.Logger.Warn("cannot store what the gateway has confirmed", "err", err)
 	}
 	f.unsaved = err != nil
 	f.saved = f.facts.Now

@@ -180,11 +180,11 @@ func outcomeOf(s deployer.FailedSave) string {
 	switch {
 	case !s.IsReturning:
 		after := text.Span(correctionTime)
-		return "Its files stay on this node. The committed ones are restored after " + after + " without a further save."
+		return "Its files stay on this node. The committed ones are put back after " + after + " without a further save."
 	case s.IsNew:
 		return "It has no earlier version, so its files are removed again. `gatesync conflicts` has their saved copies."
 	case s.Served.IsZero():
-		return "The committed files are restored, and this gateway has yet to load them."
+		return "The committed files are back, and this gateway has yet to load them."
 	case s.MayHaveTraveled:
 		return "The committed files are back, but they may have a part of this save. `gatesync log` shows that."
 	case !s.IsConfirmed:

@@ -189,7 +189,7 @@ func (d *Divergence) endRebuild(ctx context.Context) {
 		return
 	}
 	if err := d.Record.EndRebuild(); err != nil {
-		d.Logger.Warn("cannot save that the rebuild has ended", "err", err)
+		d.Logger.Warn("cannot store that the rebuild has ended", "err", err)
 	}
 	d.Logger.Info("this node has rebuilt its state from the cluster; `gatesync conflicts` lists the files that only it had")
 }

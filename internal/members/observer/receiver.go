@@ -86,7 +86,7 @@ func (f *Receiver) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		pulse.Busy(ctx, pulse.Short)
 		if err := f.SaveRole(); err != nil {
-			f.Logger.Warn("cannot save whether this node is an observer; trying again", "err", err)
+			f.Logger.Warn("cannot store whether this node is an observer; trying again", "err", err)
 		}
 		if !f.Observes() {
 			if was {

@@ -67,7 +67,7 @@ func OpenBook(path string, logger *slog.Logger) *Book {
 	b := &Book{path: path, logger: logger, hearsay: map[cluster.NodeID]hint{}, detours: map[cluster.NodeID]detour{}}
 	err := datadir.ReadJSON(path, &b.entries)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		logger.Warn("the saved addresses cannot be read; other members will name them again", "file", path, "err", err)
+		logger.Warn("the stored addresses cannot be read; other members will name them again", "file", path, "err", err)
 	}
 	if b.entries == nil {
 		b.entries = map[cluster.NodeID]bookEntry{}

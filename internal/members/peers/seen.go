@@ -29,7 +29,7 @@ func OpenSeen(path string, logger *slog.Logger) *Seen {
 	s := &Seen{path: path, logger: logger, wake: await.NewSignal()}
 	var err error
 	if s.Last, err = datadir.ReadSeen(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		logger.Warn("cannot read the saved state of the other members; this node learns it again", "file", path, "err", err)
+		logger.Warn("cannot read the stored state of the other members; this node learns it again", "file", path, "err", err)
 	}
 	return s
 }
@@ -80,6 +80,6 @@ func (s *Seen) Run(ctx context.Context, now func() (datadir.SeenFile, map[cluste
 
 func (s *Seen) write(f datadir.SeenFile) {
 	if err := datadir.WriteJSON(s.path, f); err != nil {
-		s.logger.Warn("cannot save what this node knows about other members", "err", err)
+		s.logger.Warn("cannot store what this node knows about other members", "err", err)
 	}
 }

@@ -138,7 +138,7 @@ const (
 	// Remedy: Run `gatesync held --node NAME`, and [decide](files.md#reasons-for-a-hold).
 	MemberHeld Code = "member-held"
 	// edits lost a conflict there
-	// Remedy: Run `gatesync conflicts --node NAME`, and [restore or drop each saved copy](../undoing.md#saved-copies).
+	// Remedy: Run `gatesync conflicts --node NAME`, and [use or drop each saved copy](../undoing.md#saved-copies).
 	MemberConflicts Code = "member-conflicts"
 	// it could not read from the share
 	// Remedy: Mount the same share there. `gatesync doctor --node NAME` names the cause.
@@ -209,7 +209,7 @@ const (
 	// `gatesync retry`.
 	PathsRejected Code = "paths-rejected"
 	// edits lost against other changes, and became saved copies
-	// Remedy: Run `gatesync conflicts`, and [restore or drop each saved copy](../undoing.md#saved-copies).
+	// Remedy: Run `gatesync conflicts`, and [use or drop each saved copy](../undoing.md#saved-copies).
 	Conflicts Code = "conflicts"
 	// a join, `restore` or a setting has left [saved copies](../undoing.md#saved-copies)
 	// Remedy: Run `gatesync conflicts drop ID` for those that you do not need.

@@ -19,7 +19,7 @@ func deploying(r deploy.Record) Finding {
 	switch {
 	case r.Phase == deploy.Aborting:
 		f.Detail = lines(f.Detail, "It was aborted: "+r.Why)
-		f.Command, f.Advice = "gatesync deploy abort", "This command waits until the tree is restored, or says what is in the way."
+		f.Command, f.Advice = "gatesync deploy abort", "This command waits until the tree is put back, or says what is in the way."
 	case r.Phase != deploy.Open:
 	case r.Attached:
 		f.Advice = "It ends with its command, or at " + timestamp(r.Deadline, time.Local) + ". `gatesync deploy abort` stops it."

@@ -60,7 +60,7 @@ func namedRemovals(edits []status.TroubleStatus) Finding {
 			text.Plural(n, "removal"), text.Verb(n, "stays", "stay")),
 		Detail: lines(listPaths(edits, n, false), repair.ParseReason(edits[0].Why).Text+".",
 			"The other gateways keep it, and this one lacks it."),
-		Advice: "`gatesync restore` restores it here. If it is meant to go, change or remove the file that names it, and both go on. " +
+		Advice: "`gatesync restore` puts it back here. If it is meant to go, change or remove the file that names it, and both go on. " +
 			"`gatesync approve` sends the removal as it is.",
 	}
 }
@@ -72,7 +72,7 @@ func refusedEdits(edits []status.TroubleStatus) Finding {
 	f := Finding{Code: EditsRefused, Severity: Problem, Command: diffHeld}
 	switch i := slices.IndexFunc(rechecked, func(e status.TroubleStatus) bool { return repair.ParseReason(e.Why).Import }); {
 	case len(rechecked) == 0:
-		f.Title = "a restore has left " + text.Plural(n, "local edit") + " that the check had refused"
+		f.Title = "discarding other changes has left " + text.Plural(n, "local edit") + " that the check had refused"
 		f.Detail = listPaths(edits, n, false)
 		f.Advice = "Then `gatesync restore PATH` undoes an edit, or `gatesync approve` checks and replicates them."
 	case i >= 0:
@@ -85,7 +85,7 @@ func refusedEdits(edits []status.TroubleStatus) Finding {
 	default:
 		f.Title = fmt.Sprintf("the check refuses %s, which %s on this node", text.Plural(n, "local edit"), text.Verb(n, "stays", "stay"))
 		f.Detail = lines(listPaths(edits, n, false), indented(rechecked[0].Why))
-		f.Advice = "Correct the files, and they go on by themselves. Or restore the cluster's files with `gatesync restore`. " +
+		f.Advice = "Correct the files, and they go on by themselves. Or put the cluster's files back with `gatesync restore`. " +
 			"If you have removed a cause outside the tree, `gatesync retry` runs the check again."
 	}
 	return f

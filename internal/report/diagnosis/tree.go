@@ -113,19 +113,19 @@ func decisions(t status.TreeStatus) (out []Finding) {
 		out = append(out, Finding{
 			Code: PathsHeld, Severity: Problem, Title: text.Plural(held, "path") + " held on this node",
 			Detail: "These changes are neither replicated nor discarded until you decide.", Command: showHeld,
-			Advice: "Then `gatesync restore` restores the cluster's files, or `gatesync approve` replicates the change.",
+			Advice: "Then `gatesync restore` puts the cluster's files back, or `gatesync approve` replicates the change.",
 		})
 	}
 	if n := t.Conflicts - t.RoutineCopies; n > 0 {
 		out = append(out, Finding{
 			Code: Conflicts, Severity: Warning, Title: text.Plural(n, "edit") + " lost a conflict",
-			Detail: "The tree has the cluster's version. The other version is saved on this node.", Command: showConflict,
+			Detail: "The tree has the cluster's version. The other version is a saved copy on this node.", Command: showConflict,
 		})
 	}
 	if n := t.RoutineCopies; n > 0 {
 		out = append(out, Finding{
 			Code: SavedCopies, Severity: Note, Title: "this node keeps " + text.SavedCopies(n), Command: showConflict,
-			Detail: "A join, a restore, a failed save or a setting has replaced local content. A saved copy stays until you drop it.",
+			Detail: "A join, a discarded change, a failed save or a setting has replaced local content. A saved copy stays until you drop it.",
 		})
 	}
 	return out
@@ -174,7 +174,7 @@ func (d *diagnoser) unreplicated(t status.TreeStatus) (out []Finding) {
 		out = append(out, Finding{
 			Code: EditsReadOnly, Severity: Warning, Detail: listPaths(t.EditedPaths, t.Edited, false), Command: showHeld,
 			Title:  text.Plural(t.Edited, "local edit") + " not replicated, because this tree is read-only (write: never)",
-			Advice: "Then `gatesync restore` restores the cluster's files, or `gatesync approve PATH` replicates one edit anyway.",
+			Advice: "Then `gatesync restore` puts the cluster's files back, or `gatesync approve PATH` replicates one edit anyway.",
 		})
 	}
 	if t.Unfit > 0 {

@@ -122,7 +122,7 @@ func (c commandBuilder) heldWays(w Waiting, guard string, alone bool) []Way {
 		return []Way{{c.line("held", "--all"), "lists each path"}}
 	}
 	does := map[string]string{
-		"restore": "restores the cluster's files here", "approve": "replicates the change to all nodes", "retry": "tries the change again",
+		"restore": "puts the cluster's files back here", "approve": "replicates the change to all nodes", "retry": "tries the change again",
 	}
 	if guard == guardRejected {
 		does["retry"] = "offers the change to the gateway again"
@@ -144,7 +144,7 @@ func (c commandBuilder) conflicts(all []*pb.Conflict) (out []Waiting) {
 			continue
 		}
 		why := cmp.Or(x.GetWhy(), "another edit was committed first, as revision "+Count(x.GetWinner()))
-		ways := []Way{{c.line("conflicts show", x.GetId()), "shows the saved edit"}}
+		ways := []Way{{c.line("conflicts show", x.GetId()), "shows the saved copy"}}
 		if x.GetUnusable() == "" {
 			ways = append(ways, Way{c.line("conflicts restore", x.GetId()), "uses it on all nodes"})
 		}

@@ -140,7 +140,7 @@ func Explain(f Facts) Answer {
 		if repair.IsConflict(c.Why) {
 			what = "an edit lost a conflict"
 		}
-		say("conflict", time.Unix(0, c.Time), "%s (%s) and was saved: %s",
+		say("conflict", time.Unix(0, c.Time), "%s (%s) and became a saved copy: %s",
 			what, c.Why, remedy.At(remedy.Reporter, "gatesync conflicts show "+c.ID))
 	}
 	if f.Rule == "" && !a.Same {

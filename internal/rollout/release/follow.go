@@ -134,7 +134,7 @@ func (g *Gate) logArtifact(it artifact.Item) {
 	case artifact.Failed:
 		message = "a save has failed on the gateway"
 	case artifact.Undone, artifact.Abandoned:
-		message = "a save has failed on the gateway, and its files are restored"
+		message = "a save has failed on the gateway, and the committed files are back"
 	}
 	g.cfg.Logger.Warn(message, "tree", g.cfg.Tree, "path", it.Path, "state", it.State, "why", it.Quote())
 }

@@ -223,7 +223,7 @@ func (r *hookRunner) save() {
 		return
 	}
 	if err := r.cfg.SaveRecord(record); err != nil {
-		r.cfg.Logger.Warn("cannot save what the gateway has loaded", "tree", r.cfg.Tree, "err", err)
+		r.cfg.Logger.Warn("cannot store what the gateway has loaded", "tree", r.cfg.Tree, "err", err)
 		return
 	}
 	r.saved = record

@@ -37,7 +37,7 @@ func (r *hookRunner) restorePIDFile(ctx context.Context) {
 	}, nil)
 
 	if err != nil {
-		r.cfg.Logger.Warn("cannot restore the pid file of the running gateway", "tree", r.cfg.Tree, "err", err)
+		r.cfg.Logger.Warn("cannot put back the pid file of the running gateway", "tree", r.cfg.Tree, "err", err)
 	} else if len(files) > 0 {
 		r.cfg.Logger.Info("the gateway was found without its pid file", "tree", r.cfg.Tree, "files", files)
 	}

@@ -15,7 +15,7 @@ import (
 func (s Store) WithBatch(f File, restore func(File) error) (err error) {
 	origin, known := s.onlyOrigin()
 	if !known || !filepath.IsLocal(string(f.Path)) {
-		return errors.New("an older gatesync has saved it without its destination; run this command in the destination directory")
+		return errors.New("an older gatesync has kept it without its destination; run this command in the destination directory")
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(f.Batch.dir)) }()
 	if f.Batch, err = s.Begin(Batch{}, origin); err != nil { // without a run it is not listed

@@ -85,7 +85,7 @@ func (j *Cleanup) RunOnce(ctx context.Context) {
 	}
 	j.Blobs.age()
 	if err := j.forgetDropped(); err != nil {
-		j.Logger.Warn("cannot save which old versions were dropped", "err", err)
+		j.Logger.Warn("cannot store which old versions were dropped", "err", err)
 	}
 }
 

@@ -77,7 +77,7 @@ func (j *Cleanup) dropFor(short blob.Shortage) (dropped int, left bool, err erro
 		size += v.blob.Size
 	}
 	if err := j.Blobs.Dropped.save(); err != nil {
-		j.Logger.Warn("cannot save which old versions were dropped", "err", err)
+		j.Logger.Warn("cannot store which old versions were dropped", "err", err)
 	}
 	if len(chosen) > 0 {
 		const message = "the disk or the quota is nearly full, so old versions of files are dropped from the history on this node; " +

@@ -83,7 +83,7 @@ func (m *Mover) saveFailed(ctx context.Context) {
 			continue
 		}
 		if err := m.saveUnswept(dir); err != nil {
-			m.cfg.Logger.Error("cannot save the edits that waited in a failed directory", "tree", m.cfg.Tree.Name, "dir", dir, "err", err)
+			m.cfg.Logger.Error("cannot store the edits that waited in a failed directory", "tree", m.cfg.Tree.Name, "dir", dir, "err", err)
 		}
 	}
 }

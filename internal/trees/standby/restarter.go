@@ -365,7 +365,7 @@ func (r *Restarter) saveDebt(d debt) {
 		err = datadir.WriteJSON(r.debtFile(), d)
 	}
 	if err != nil { // a full disk must not keep the gateway on a failed mount
-		r.node.Logger.Warn("cannot save the state of the gateway's restart, so a kill of the daemon may leave it stopped", "err", err)
+		r.node.Logger.Warn("cannot store the state of the gateway's restart, so a kill of the daemon may leave it stopped", "err", err)
 	}
 }
 

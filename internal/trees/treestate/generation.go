@@ -71,7 +71,7 @@ func (g *Generations) Observe(look func() Sighting) (uint64, error) {
 	g.watched = g.watched || s.Usable
 	if g.now = g.now.next(s, g.watched); g.now.Number != g.saved {
 		if err := datadir.WriteJSON(g.file, g.now); err != nil {
-			return g.now.Number, fmt.Errorf("save the generation of the tree's directory: %w", err)
+			return g.now.Number, fmt.Errorf("store the generation of the tree's directory: %w", err)
 		}
 		g.saved = g.now.Number
 	}

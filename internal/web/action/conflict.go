@@ -41,14 +41,14 @@ func (p Planner) conflict(ctx context.Context, r Request) (Plan, error) {
 		return plan, err
 	}
 	plan.Fingerprint = fingerprint(r.Verb, node, id, c.GetTree(), string(c.GetPath()), fmt.Sprint(current))
-	said := fmt.Sprintf("The saved version is in the tree of %s again, which replicates it like any edit.", on)
+	said := fmt.Sprintf("The saved copy is in the tree of %s again, which replicates it like any edit.", on)
 	if verb == "restore" {
-		plan.Title, plan.Button, change.What = "Use the version that "+on+" has saved", "Use on all nodes", "change"
-		plan.Effects = []string{"The saved version (+) replaces the current file (-) on all nodes. The history keeps the current file."}
+		plan.Title, plan.Button, change.What = "Use the saved copy of "+on, "Use on all nodes", "change"
+		plan.Effects = []string{"The saved copy (+) replaces the current file (-) on all nodes. The history keeps the current file."}
 	} else {
-		plan.Title, plan.Button, plan.Danger, change.What = "Drop the version that "+on+" has saved", "Drop", true, "discard"
-		plan.Effects = []string{"The saved version (+) is discarded, and cannot be recovered. The current file (-) stays as it is."}
-		said = fmt.Sprintf("%s has dropped the saved version.", on)
+		plan.Title, plan.Button, plan.Danger, change.What = "Drop the saved copy of "+on, "Drop", true, "discard"
+		plan.Effects = []string{"The saved copy (+) is discarded, and cannot be recovered. The current file (-) stays as it is."}
+		said = fmt.Sprintf("%s has dropped the saved copy.", on)
 	}
 	plan.Changes, plan.Total = []Change{change}, 1
 	plan.run = func(ctx context.Context) (Result, error) {
@@ -82,7 +82,7 @@ func (p Planner) compareConflict(ctx context.Context, holder client.Client, c *p
 	was := committedVersion(self, current.Entry)
 	is := version{holder, lost, &pb.ContentRequest{Conflict: c.GetId()}}
 	if change.Diff = compare(ctx, path, was, is); change.Diff == nil {
-		change.Note += fmt.Sprintf(", not compared: %s now, %s saved", text.Size(current.Entry.Size), text.Size(lost.Size))
+		change.Note += fmt.Sprintf(", not compared: %s now, %s in the saved copy", text.Size(current.Entry.Size), text.Size(lost.Size))
 	}
 	return change, current.Revision, ctx.Err()
 }

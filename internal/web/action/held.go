@@ -160,7 +160,7 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 // RestoreLabel names what `restore` does to some held changes of a node, of which some are deletions.
 func RestoreLabel(node string, changes, deletions int) string {
 	if changes == deletions {
-		return fmt.Sprintf("Restore %s on %s", text.Plural(changes, "file"), text.Name(node))
+		return fmt.Sprintf("Put %s back on %s", text.Plural(changes, "file"), text.Name(node))
 	}
 	return fmt.Sprintf("Discard %s on %s", text.Plural(changes, "held change"), text.Name(node))
 }

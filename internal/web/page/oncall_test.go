@@ -239,7 +239,7 @@ func TestViewsNameThingsInFull(t *testing.T) {
 		{"/files", long, "…"},
 		{"/files?q=shop:1.0", "admin--Shop_v1.0.xml", "v2.0"},
 		{"/files?q=Shpo", "Did you mean Shop?", "admin--"},
-		{"/held?node=gw3", "Restore 2 files on gw3", "Discard "},
+		{"/held?node=gw3", "Put 2 files back on gw3", "Discard "},
 		{"/held?node=gw3", "gatesync resync --cluster-wins on gw3", "`"},
 	} {
 		_, body := getView(viewsOf(c, true), want.link)

@@ -86,7 +86,7 @@ func (d *demo) makeTypo(ctx context.Context) error {
 		return err
 	}
 
-	d.step("gw3 saves a typo: its check refuses it, and the others never get it", 0)
+	d.step("gw3 writes a typo: its check refuses it, and the others never get it", 0)
 	for _, row := range held {
 		d.step("  "+row.Why, 0)
 	}
@@ -104,7 +104,7 @@ func (d *demo) revertChange(ctx context.Context) error {
 	}
 
 	revision := strconv.FormatUint(s.Revision, 10)
-	d.step("gw1 saves a valid but wrong change: all nodes get it as revision "+revision, 0)
+	d.step("gw1 writes a valid but wrong change: all nodes get it as revision "+revision, 0)
 	return d.undo(ctx, d.nodes[1], "undoes it on all nodes", "revert", revision)
 }
 

@@ -138,7 +138,7 @@ func (p *parser) table() []group {
 		}},
 		{"Only in gatesync", []option{
 			flag("--allow-mass-delete", "delete also what the guard would hold", &c.AllowMassDelete),
-			flag("--no-save", "save neither deleted files nor edits", &c.NoSave),
+			flag("--no-save", "keep no saved copies of deleted files and edits", &c.NoSave),
 			flag("--fresh-root", "fill DEST although its file system is not mounted", &c.FreshRoot),
 			flag("--bring-program", "copy this program to a host that has no gatesync", &c.bringProgram),
 		}},

@@ -145,7 +145,7 @@ func (r *report) saved(e transfer.Event) {
 		r.warn(fmt.Sprintf("files that were made or edited at the destination became saved copies (%d); list them%s with: %s",
 			e.Count, where, to.ConflictsCommand(at)))
 	case e.Edits > 0 || r.info["del"] > 0 && r.info["name"] > 0:
-		r.warn(fmt.Sprintf("restore this run's saved files (%d)%s with: %s", e.Count, where, to.ConflictsCommand(at, "restore", e.Topic)))
+		r.warn(fmt.Sprintf("put this run's saved copies (%d) back%s with: %s", e.Count, where, to.ConflictsCommand(at, "restore", e.Topic)))
 	}
 }
 

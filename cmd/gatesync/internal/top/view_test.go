@@ -35,7 +35,7 @@ func exampleOverview() *overview.Overview {
 		},
 		Waiting: []overview.Waiting{{Tree: "server", What: "held", Why: "32 files were deleted within a minute", Count: 32,
 			Paths: []string{"api/a\x1b[2J.xml", "api/b.xml"},
-			Ways:  []overview.Way{{Command: "gatesync restore --tree server", Does: "restores the cluster's files here"}}}},
+			Ways:  []overview.Way{{Command: "gatesync restore --tree server", Does: "puts the cluster's files back here"}}}},
 		Remarks: []overview.Remark{{Severity: doctor.Warning, Subject: "tree server", Text: "a remark of the caller"}},
 		Latest: []overview.Revision{
 			{Number: 1204, Time: now.Add(-3 * time.Minute), Node: "gw2", Changed: 1, Paths: []overview.Path{{Sign: "~", Name: "api/orders.xml"}}},

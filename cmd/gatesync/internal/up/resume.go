@@ -41,7 +41,7 @@ func Resume(ctx context.Context, o Options) error {
 		err = saveList(d, d.ListPath(), o.Members)
 	}
 	if err != nil { // a full disk must not keep the node from serving
-		fmt.Fprintf(o.Progress, "cannot save the new list of addresses: %v\n", err)
+		fmt.Fprintf(o.Progress, "cannot store the new list of addresses: %v\n", err)
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ func (l *Ledger) reviewLosses(a *publisher.API) {
 	}
 
 	for _, key := range a.ReturnedPolicies(filesOfParts{l, a}) {
-		l.lose(key, "The save has no such policy, but the committed one was being restored. The gateways still apply it.")
+		l.lose(key, "The save has no such policy, but the committed one was being put back. The gateways still apply it.")
 	}
 }
 

@@ -48,14 +48,14 @@ func (r *receiver) save(entries []*existing, leaving bool) {
 		}
 	}
 	if len(lost) > 0 {
-		r.report.text(Warned, "%d of the deleted files are not saved, such as %s, because there is too little space for saved files; "+
-			"--no-save turns saving off", len(lost), lost[0])
+		r.report.text(Warned, "%d of the deleted files have no saved copy, such as %s, because there is too little space for saved copies; "+
+			"--no-save turns them off", len(lost), lost[0])
 	}
 	r.backUp(backups, leaving)
 }
 
 func errUnsaved(why string) error {
-	return fmt.Errorf("it stays, because it cannot be saved (%s); move it away, exclude it, or add --no-save", why)
+	return fmt.Errorf("it stays, because no saved copy can be made (%s); move it away, exclude it, or add --no-save", why)
 }
 
 // saveEdits also uses the temporary files of another file system. It returns the entries for which there is no room.

@@ -155,8 +155,8 @@ func (r *receiver) sparedDirs() map[identity]string {
 		}
 	}
 	if r.data.path != "" {
-		add(r.data.path, "it has gatesync's saved files")
-		add(filepath.Dir(r.data.path), "it has gatesync's saved files")
+		add(r.data.path, "it has gatesync's saved copies")
+		add(filepath.Dir(r.data.path), "it has gatesync's saved copies")
 	}
 	if r.Backup {
 		add(r.backupDir(), "it has the backups")
