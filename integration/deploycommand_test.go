@@ -196,21 +196,21 @@ func TestDeployPutsBack(t *testing.T) {
 			expectAnswer(t, n.deploy(half+"; exit 4", "--json"), 1, `"command_exit": 4`, "the tree was put back (5 paths)")
 		}},
 		{"the command fails in a new root", func(t *testing.T) {
-			expectAnswer(t, n.deploy(`cp -a "$T" "$T.new"; rm -r "$T"; mv "$T.new" "$T"; `+half+"; false"), 1, "restored")
+			expectAnswer(t, n.deploy(`cp -a "$T" "$T.new"; rm -r "$T"; mv "$T.new" "$T"; `+half+"; false"), 1, "the tree was put back")
 		}},
 		{"the command is killed", func(t *testing.T) {
 			d := n.deployPaused(t, half+`; { sleep 30; printf half >"$T/late"; } & :`, "true")
 			if err := syscall.Kill(d.script, syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
-			expectAnswer(t, d.wait(), 1, "was ended by SIGKILL", "restored")
+			expectAnswer(t, d.wait(), 1, "was ended by SIGKILL", "the tree was put back")
 		}},
 		{"the command line is terminated", func(t *testing.T) {
 			d := n.deployPaused(t, "trap 'echo cleaned up; exit 0' TERM; "+half, "true")
 			if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 				t.Fatal(err)
 			}
-			expectAnswer(t, d.wait(), 1, "cleaned up", "was interrupted", "restored")
+			expectAnswer(t, d.wait(), 1, "cleaned up", "was interrupted", "the tree was put back")
 		}},
 		{"the command line is killed, and the command goes on", func(t *testing.T) {
 			d := n.deployPaused(t, "trap '' TERM", half)
@@ -223,11 +223,11 @@ func TestDeployPutsBack(t *testing.T) {
 			n.waitDeployEnd()
 		}},
 		{"the command takes too long", func(t *testing.T) {
-			expectAnswer(t, n.deploy(half+"; sleep 60", "--timeout", "2s"), 1, "longer than --timeout", "restored")
+			expectAnswer(t, n.deploy(half+"; sleep 60", "--timeout", "2s"), 1, "longer than --timeout", "the tree was put back")
 		}},
 		{"an operator aborts", func(t *testing.T) {
 			d := n.deployPaused(t, half, "true")
-			expectAnswer(t, n.ask("deploy", "abort"), 0, "restored (5 paths)")
+			expectAnswer(t, n.ask("deploy", "abort"), 0, "put back (5 paths)")
 			expectAnswer(t, d.wait(), 1, "the deployment was aborted")
 			expectAnswer(t, n.ask("deploy", "abort"), 0, "no deployment is open")
 		}},
@@ -242,7 +242,7 @@ func TestDeployPutsBack(t *testing.T) {
 			d := n.deployPaused(t, half, "true")
 			write(t, other.tree, "main", "theirs")
 			c.nodes[2].waitFile("main", "theirs")
-			expectAnswer(t, d.finish(), 1, "main was changed in the cluster during the deployment", "restored")
+			expectAnswer(t, d.finish(), 1, "main was changed in the cluster during the deployment", "the tree was put back")
 			n.waits()
 			expectFiles(t, map[string]string{"main": "theirs"}, n)
 			c.revised(other, "main", "1")
@@ -258,7 +258,7 @@ func TestDeployPutsBack(t *testing.T) {
 			return
 		}
 	}
-	expectAnswer(t, n.deploy(`rm -r "$T"`), 1, "nothing was committed", "restored")
+	expectAnswer(t, n.deploy(`rm -r "$T"`), 1, "nothing was committed", "the tree was put back")
 	c.waitEqual(time.Minute)
 	if rev := n.revision(); rev != 3 || n.held() != 0 {
 		t.Errorf("revision %d, and %d paths are held", rev, n.held())
@@ -287,7 +287,7 @@ func TestDeployWithHooks(t *testing.T) {
 		t.Errorf("the gateway has loaded %q", is)
 	}
 
-	expectAnswer(t, n.deploy(`printf WRONG >"$T/main"; printf x >"$T/more"`), 1, "the check refuses it", "restored (2 paths)")
+	expectAnswer(t, n.deploy(`printf WRONG >"$T/main"; printf x >"$T/more"`), 1, "the check refuses it", "put back (2 paths)")
 	expectFiles(t, map[string]string{"main": "2", "more": ""}, n)
 	n.expectConflicts(t, "main", "more")
 
@@ -328,7 +328,7 @@ func TestDeployLimits(t *testing.T) {
 	write(t, n.tree, "main", "2")
 	other.kill()
 	c.nodes[2].kill()
-	expectAnswer(t, n.ask("deploy", "commit"), 5, "restored")
+	expectAnswer(t, n.ask("deploy", "commit"), 5, "the tree was put back")
 	if size(false, true) { // each of the two waits 15 seconds for a quorum
 		expectAnswer(t, n.deploy(script), 5, "cannot begin")
 	}

@@ -68,6 +68,22 @@ func (s *Syncer) PutBack(ctx context.Context, changed []manifest.Path) error {
 	return s.Settle(ctx)
 }
 
+// HasCopies reports whether PutBack has left a saved copy for one of these edits.
+func (s *Syncer) HasCopies(edits map[manifest.Path]deploy.Edit) bool {
+	copies, err := s.tree.Conflicts()
+	if err != nil {
+		return true // `gatesync conflicts` reports the error
+	}
+
+	return slices.ContainsFunc(copies, func(c worktree.Conflict) bool {
+		edit, wasPutBack := edits[c.Path]
+		hasItsContent := c.Lost.Kind == edit.Disk.Kind && c.Lost.Digest == edit.Disk.Digest
+		isContentUnknown := edit.Problem != ""
+		wasHeldBefore := c.Why == repair.SavedByAbort
+		return wasPutBack && (hasItsContent || isContentUnknown || wasHeldBefore)
+	})
+}
+
 // RequireRoot returns an error if the root is lost. With adopt, another directory at its path becomes
 // the root. With create, a missing one is made.
 func (s *Syncer) RequireRoot(ctx context.Context, adopt, create bool) error {

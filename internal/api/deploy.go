@@ -201,9 +201,9 @@ func (s *localService) AbortDeployment(ctx context.Context, req *pb.AbortDeploym
 	if err != nil {
 		return nil, err
 	}
-	n, err := open[0].Deployer.Abort(ctx, req.GetId(), cluster.PlainText(req.GetWhy(), maxAuthor))
+	putBack, err := open[0].Deployer.Abort(ctx, req.GetId(), cluster.PlainText(req.GetWhy(), maxAuthor))
 	if errors.Is(err, deploy.ErrNone) {
 		return &pb.AbortDeploymentResponse{None: err.Error()}, nil
 	}
-	return &pb.AbortDeploymentResponse{PutBack: uint64(n)}, err
+	return &pb.AbortDeploymentResponse{PutBack: uint64(putBack.Paths), HasCopies: putBack.HasCopies}, err
 }

@@ -49,6 +49,8 @@ type Tree interface {
 	Resume(context.Context) error
 	// PutBack ends the pause, and waits until the paths have their committed entries. Their content is saved as conflicts.
 	PutBack(ctx context.Context, changed []manifest.Path) error
+	// HasCopies reports whether PutBack has left a saved copy for one of these edits.
+	HasCopies(edits map[manifest.Path]Edit) bool
 	// RequireRoot returns an error if the root is lost. With adopt, another directory at its path becomes
 	// the root. With create, a missing one is made.
 	RequireRoot(ctx context.Context, adopt, create bool) error
@@ -93,7 +95,7 @@ type Deployer struct {
 	attachBy time.Time // until then the command line may not have taken the lock yet
 	begun    string    // the id of the last deployment that this process has opened
 	watched  string    // the id of the last one whose directory it has seen
-	putBack  map[manifest.Path]bool
+	putBack  map[manifest.Path]Edit
 
 	mu       sync.Mutex
 	last     ending
@@ -103,12 +105,12 @@ type Deployer struct {
 // ending is how the last deployment of this run has ended.
 type ending struct {
 	Record
-	putBack int
+	putBack PutBack
 }
 
 // New returns a Deployer.
 func New(cfg Config) *Deployer {
-	return &Deployer{cfg: cfg, changing: semaphore.NewWeighted(1), wake: await.NewSignal(), putBack: map[manifest.Path]bool{}}
+	return &Deployer{cfg: cfg, changing: semaphore.NewWeighted(1), wake: await.NewSignal(), putBack: map[manifest.Path]Edit{}}
 }
 
 func (d *Deployer) gate() Gate { return d.cfg.Owner.Opening().Gate }
@@ -206,7 +208,7 @@ type Proposer func(context.Context, Record, []manifest.Change) (manifest.Result,
 // AbortedError means that a deployment was not committed as far as this node knows.
 type AbortedError struct {
 	Cause   error
-	PutBack int   // how many paths were put back
+	PutBack PutBack
 	Pending error // why the tree is not restored yet, or nil
 }
 
@@ -371,14 +373,14 @@ func (d *Deployer) views(ctx context.Context) (base, newest manifest.View, err e
 	return base, newest, err
 }
 
-// Abort puts the tree back, and returns the number of paths that it has changed for that. If id is
+// Abort puts the tree back, and describes the paths that it has changed for that. If id is
 // not empty, it must be that of the deployment.
-func (d *Deployer) Abort(ctx context.Context, id, why string) (putBack int, err error) {
+func (d *Deployer) Abort(ctx context.Context, id, why string) (PutBack, error) {
 	r := d.gate().Deployment()
 	if r != nil && r.Phase != Aborting { // Run holds the semaphore for most of that phase
 		_, done, err := d.admit(ctx, operation.Finish)
 		if err != nil {
-			return 0, err
+			return PutBack{}, err
 		}
 		if r = d.gate().Deployment(); r != nil && r.Phase == Open && (id == "" || id == r.ID) {
 			err = d.startAbort(*r, why)
@@ -386,7 +388,7 @@ func (d *Deployer) Abort(ctx context.Context, id, why string) (putBack int, err 
 		}
 		done()
 		if err != nil {
-			return 0, err
+			return PutBack{}, err
 		}
 	}
 	switch {
@@ -394,15 +396,15 @@ func (d *Deployer) Abort(ctx context.Context, id, why string) (putBack int, err 
 		if end := d.lastEnding(); id != "" && end.ID == id && end.Phase == Aborting {
 			return end.putBack, nil
 		}
-		return 0, d.none(id)
+		return PutBack{}, d.none(id)
 	case r.Phase != Aborting:
-		return 0, fmt.Errorf("it is too late to abort, because %s", r.Describe())
+		return PutBack{}, fmt.Errorf("it is too late to abort, because %s", r.Describe())
 	}
 	ctx, cancel := context.WithTimeout(ctx, abortTimeout)
 	defer cancel()
 	end, err := d.awaitEnd(ctx, r.ID)
 	if err != nil {
-		return 0, errors.New(Aftermath(0, err))
+		return PutBack{}, errors.New(Aftermath(PutBack{}, err))
 	}
 	return end.putBack, nil
 }

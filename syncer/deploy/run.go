@@ -39,15 +39,27 @@ const (
 	whyStopped   = "the daemon stopped during the commit"
 )
 
+// PutBack describes the paths that an abort has put back.
+type PutBack struct {
+	Paths int
+	// HasCopies is true if saved copies have some of their content. A deletion leaves no copy, nor does content that the history has.
+	HasCopies bool
+}
+
 // Aftermath says what has happened to the tree of an aborted deployment.
-func Aftermath(putBack int, pending error) string {
+func Aftermath(putBack PutBack, pending error) string {
 	switch {
 	case pending != nil:
 		return fmt.Sprintf("the tree is not put back yet; the daemon keeps trying, and replicates nothing meanwhile: %v", pending)
-	case putBack == 0:
+	case putBack.Paths == 0:
 		return "the tree is unchanged"
 	}
-	return fmt.Sprintf("the tree was put back (%s); `gatesync conflicts` lists the changed content", text.Plural(putBack, "path"))
+
+	said := fmt.Sprintf("the tree was put back (%s)", text.Plural(putBack.Paths, "path"))
+	if putBack.HasCopies {
+		said += "; `gatesync conflicts` lists the changed content"
+	}
+	return said
 }
 
 // Run ends deployments that are committed, aborted, abandoned or over their time, until ctx ends.
@@ -172,7 +184,7 @@ func (d *Deployer) finishAbort(ctx context.Context, r Record) error {
 		}
 		var paths []manifest.Path
 		for _, e := range edits {
-			d.putBack[e.Path] = true
+			d.putBack[e.Path] = e
 			paths = append(paths, e.Path)
 		}
 		settling, cancel := context.WithTimeout(ctx, settleTimeout)
@@ -208,8 +220,14 @@ func (d *Deployer) end(ctx context.Context, r Record) error {
 	defer cancel()
 	_ = d.tree().Resume(ctx) // the loop continues without this wait, too
 	d.cfg.Logger.Info("a deployment has ended", "tree", d.cfg.Name, "id", r.ID, "committed", r.Phase == Committed)
+
+	putBack := PutBack{Paths: len(d.putBack)}
+	if putBack.Paths > 0 {
+		putBack.HasCopies = d.tree().HasCopies(d.putBack)
+	}
+
 	d.mu.Lock()
-	d.last = ending{r, len(d.putBack)}
+	d.last = ending{r, putBack}
 	d.mu.Unlock()
 	clear(d.putBack)
 	d.ended.Send()

@@ -59,6 +59,7 @@ func (n *restarted) Edits(context.Context, manifest.View) ([]Edit, error) {
 	return []Edit{{Path: "a", Disk: entry("2")}}, nil
 }
 
+func (n *restarted) HasCopies(map[manifest.Path]Edit) bool         { return true }
 func (n *restarted) CaughtUp() bool                                { return true }
 func (n *restarted) Sees(context.Context, manifest.Revision) bool  { return true }
 func (n *restarted) RequireRoot(context.Context, bool, bool) error { return nil }

@@ -231,7 +231,7 @@ It is no error if no deployment is open.`,
 			default:
 				fmt.Fprintf(a.textOut(), "the deployment is aborted; %s\n", deploy.Aftermath(putBack, nil))
 			}
-			return a.printFacts(jsonAbort{Tree: o.Tree, Aborted: none == "", PutBack: putBack})
+			return a.printFacts(jsonAbort{Tree: o.Tree, Aborted: none == "", PutBack: putBack.Paths})
 		})
 	}
 	return a.jsonFlag(cmd)

@@ -131,10 +131,10 @@ func (c Client) StillHeld(ctx context.Context, tree string) error {
 		text.Plural(len(held), "path"), ErrHeld)
 }
 
-// AbortDeploy puts the tree back, and returns the number of changed paths. If no deployment is open, none says so.
-func (c Client) AbortDeploy(ctx context.Context, o DeployOptions, why string) (putBack int, none string, err error) {
+// AbortDeploy puts the tree back, and describes the changed paths. If no deployment is open, none says so.
+func (c Client) AbortDeploy(ctx context.Context, o DeployOptions, why string) (putBack deploy.PutBack, none string, err error) {
 	res, err := c.AbortDeployment(ctx, &pb.AbortDeploymentRequest{Tree: o.Tree, Id: o.ID, Why: why})
-	return int(res.GetPutBack()), res.GetNone(), err
+	return deploy.PutBack{Paths: int(res.GetPutBack()), HasCopies: res.GetHasCopies()}, res.GetNone(), err
 }
 
 // restartTimeout is how long a deployment waits for a daemon that has stopped during its command.

@@ -5694,8 +5694,9 @@ func (x *AbortDeploymentRequest) GetWhy() string {
 
 type AbortDeploymentResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	PutBack       uint64                 `protobuf:"varint,1,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"` // how many paths were put back
-	None          string                 `protobuf:"bytes,2,opt,name=none,proto3" json:"none,omitempty"`                       // set if there was nothing to abort; for people
+	PutBack       uint64                 `protobuf:"varint,1,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"`       // how many paths were put back
+	None          string                 `protobuf:"bytes,2,opt,name=none,proto3" json:"none,omitempty"`                             // set if there was nothing to abort; for people
+	HasCopies     bool                   `protobuf:"varint,3,opt,name=has_copies,json=hasCopies,proto3" json:"has_copies,omitempty"` // saved copies have content of those paths
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5742,6 +5743,13 @@ func (x *AbortDeploymentResponse) GetNone() string {
 		return x.None
 	}
 	return ""
+}
+
+func (x *AbortDeploymentResponse) GetHasCopies() bool {
+	if x != nil {
+		return x.HasCopies
+	}
+	return false
 }
 
 type DrainRequest struct {
@@ -6506,10 +6514,12 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x16AbortDeploymentRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
-	"\x03why\x18\x03 \x01(\tR\x03why\"H\n" +
+	"\x03why\x18\x03 \x01(\tR\x03why\"g\n" +
 	"\x17AbortDeploymentResponse\x12\x19\n" +
 	"\bput_back\x18\x01 \x01(\x04R\aputBack\x12\x12\n" +
-	"\x04none\x18\x02 \x01(\tR\x04none\"c\n" +
+	"\x04none\x18\x02 \x01(\tR\x04none\x12\x1d\n" +
+	"\n" +
+	"has_copies\x18\x03 \x01(\bR\thasCopies\"c\n" +
 	"\fDrainRequest\x12\x15\n" +
 	"\x06for_ns\x18\x01 \x01(\x03R\x05forNs\x12\x12\n" +
 	"\x04stay\x18\x02 \x01(\bR\x04stay\x12\x12\n" +
