@@ -174,8 +174,11 @@ func (w *waiter) reportTree(t *trees.Tree, recent []lostedit.Change, res *pb.Wai
 	command := w.command
 	_, command.EachPath = w.loaded[t.Config.Name]
 	command.AddTakenBack(edits, recent, t.Config.Name, after)
-	answersFor := w.answersFor(t.Config.Name)
+	if len(edits) == 0 {
+		return nil
+	}
 
+	answersFor := w.answersFor(t.Config.Name)
 	var reported []lostedit.Edit
 	for _, p := range slices.Sorted(maps.Keys(edits)) {
 		e := edits[p]
@@ -187,7 +190,7 @@ func (w *waiter) reportTree(t *trees.Tree, recent []lostedit.Change, res *pb.Wai
 			Tree: t.Config.Name, Path: []byte(p), TakenBack: e.Kind == lostedit.TakenBack, By: uint64(e.By), Copy: e.Copy,
 		}
 		lost.Why = w.whyLost(t.Config.Name, e)
-		lost.Approvable = lost.GetTakenBack() && w.isByHealth(t.Config.Name, e.By)
+		lost.Approvable = lost.GetTakenBack() && isByHealth(w.commitOf(t.Config.Name, e.By))
 
 		e.Mentioned = true
 		if fails {
@@ -205,34 +208,31 @@ func (w *waiter) reportTree(t *trees.Tree, recent []lostedit.Change, res *pb.Wai
 }
 
 // answersFor returns a function that reports whether this command's report of a lost edit is the one that its author gets.
-// A take-back can also undo another person's edit on this node. So the wait for a revision answers only for the changes
-// that a command has made in it, and leaves the others to the next wait.
+// A take-back can also undo another person's edit on this node. So the wait for a revision answers only for its own release,
+// and leaves the other edits to the next wait. A command that has found nothing to change has no release.
 func (w *waiter) answersFor(tree string) func(lostedit.Edit) bool {
 	rev := manifest.Revision(w.req.GetRevision())
 	if rev == 0 {
 		return func(lostedit.Edit) bool { return true }
 	}
 
-	own := map[manifest.Path]manifest.Entry{}
-	for _, c := range w.cfg.Log.History(tree, rev, 1) {
-		if c.Revision != rev || c.Origin.Kind != manifest.FromAPI {
-			continue
-		}
-		for _, ch := range c.Changes {
-			own[ch.Path] = ch.New
-		}
+	var release lostedit.Release
+	if len(w.req.GetUnchanged()) == 0 {
+		release = lostedit.ReleaseIn(w.commitOf(tree, rev))
 	}
-
-	return func(e lostedit.Edit) bool {
-		entry, isOwnPath := own[e.Path]
-		return isOwnPath && entry.Same(e.Entry)
-	}
+	return release.Has
 }
 
 // isByHealth reports whether the health of a gateway has caused a take-back, and not an abort or a refused file.
-func (w *waiter) isByHealth(tree string, back manifest.Revision) bool {
-	commits := w.cfg.Log.History(tree, back, 1)
-	return len(commits) > 0 && commits[0].FailedOn != ""
+func isByHealth(back manifest.Commit) bool { return back.FailedOn != "" }
+
+// commitOf returns the commit of a revision in a tree, or the zero value.
+func (s *localService) commitOf(tree string, rev manifest.Revision) manifest.Commit {
+	commits := s.cfg.Log.History(tree, rev, 1)
+	if len(commits) == 0 || commits[0].Revision != rev {
+		return manifest.Commit{}
+	}
+	return commits[0]
 }
 
 // whyLost returns the reason of a lost edit. The syncer blames another node for each conflict, because it does not know the winner.
@@ -241,11 +241,7 @@ func (w *waiter) whyLost(tree string, e lostedit.Edit) string {
 		return e.Why
 	}
 
-	commits, _ := w.cfg.Log.Since(tree, e.By-1)
-	if len(commits) == 0 || commits[0].Revision != e.By {
-		return e.Why
-	}
-	return cmp.Or(w.command.OwnCause(commits[0]), e.Why)
+	return cmp.Or(w.command.OwnCause(w.commitOf(tree, e.By)), e.Why)
 }
 
 // awaitTakeBack gives this node time to put the old files back, because a correction before that would lose a conflict.
