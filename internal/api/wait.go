@@ -157,9 +157,18 @@ func (w *waiter) stillOpen(tree string) (names []string) {
 	return names
 }
 
+// concernedTree returns the only tree whose edits matter, or "" if those of all trees do.
+func (w *waiter) concernedTree() string {
+	if limited(appliedRequest(0, w.req)) {
+		return w.req.GetTree()
+	}
+	return ""
+}
+
 // concerns reports whether the edits of a tree matter.
 func (w *waiter) concerns(tree string) bool {
-	return !limited(appliedRequest(0, w.req)) || tree == w.req.GetTree()
+	only := w.concernedTree()
+	return only == "" || only == tree
 }
 
 func (w *waiter) concerned(list []*trees.Tree) []*trees.Tree {

@@ -18,7 +18,7 @@ import (
 	"github.com/gatesync/gatesync/transport/linkstate"
 )
 
-// This file lets a wait without an explicit timeout go on while a transfer or a gateway makes progress.
+// This file lets a wait without an explicit timeout go on while a transfer, a rollout or a gateway makes progress.
 
 // withTimeout returns the context of the whole wait.
 func (w *waiter) withTimeout(ctx context.Context) (context.Context, func()) {
@@ -31,11 +31,13 @@ func (w *waiter) withTimeout(ctx context.Context) (context.Context, func()) {
 	}
 
 	tree := w.req.GetTree()
+	concerned := w.concernedTree()
 	loadsEarlierFiles := w.watchPendingFiles(tree)
+	isOnSchedule := w.watchSteps(tree)
 	return withIdleTimeout(ctx, timeout+w.cfg.Peers.Links().Slack(), func() bool {
 		rev := manifest.Revision(w.target.Load())
 		isGatewayAtWork := len(w.loaded) > 0 && (loadsEarlierFiles() || w.isLoading(tree, rev) || w.handsOver(tree))
-		return isGatewayAtWork || w.awaitsGateway(tree) || w.isTransferring(rev)
+		return isOnSchedule(rev) || isGatewayAtWork || w.awaitsGateway(tree) || w.isTransferring(concerned, rev)
 	})
 }
 
@@ -80,16 +82,17 @@ func (s *localService) pendingItems(tree string) iter.Seq2[*pb.TreeState, artifa
 	}
 }
 
-// isTransferring reports whether a link is full of which one end may lack a revision. The revision 0 is not committed yet.
-func (w *waiter) isTransferring(rev manifest.Revision) bool {
-	isBehind := func(t *pb.TreeState) bool { return w.concerns(t.GetName()) && t.GetApplied() < uint64(rev) }
+// isTransferring reports whether a link is full of which one end may lack a revision, in one tree or ("") in any.
+// The revision 0 is not committed yet.
+func (s *localService) isTransferring(tree string, rev manifest.Revision) bool {
+	isBehind := func(t *pb.TreeState) bool { return (tree == "" || tree == t.GetName()) && t.GetApplied() < uint64(rev) }
 	mayLack := func(id cluster.NodeID) bool {
-		trees := w.treesOf(id)
+		trees := s.treesOf(id)
 		return rev == 0 || len(trees) == 0 || slices.ContainsFunc(trees, isBehind)
 	}
 
-	for id, link := range w.cfg.Peers.Links().All() {
-		if link.Full() && (mayLack(id) || mayLack(w.cfg.Self)) {
+	for id, link := range s.cfg.Peers.Links().All() {
+		if link.Full() && (mayLack(id) || mayLack(s.cfg.Self)) {
 			return true
 		}
 	}

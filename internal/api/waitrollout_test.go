@@ -40,7 +40,8 @@ func TestTheTimeoutOfARolloutCountsForEachStep(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &localService{cfg: LocalConfig{Self: "n-1", Peers: peersOf(t), Log: steppingLog{begun: time.Now(), step: step}}}
 			res, err := s.Wait(t.Context(), &pb.WaitRequest{Revision: 7, Tree: "server", TimeoutNs: int64(10 * time.Second), RolloutOnly: true})
-			if err != nil || res.GetRolloutOutcome().GetComplete() != complete || strings.Contains(res.GetRollout(), "stuck") == complete {
+			isLate := strings.Contains(res.GetRollout(), "longer than the timeout of 10s")
+			if err != nil || res.GetRolloutOutcome().GetComplete() != complete || isLate == complete {
 				t.Errorf("steps of %s: %v, %v", step, res, err)
 			}
 		})
