@@ -51,20 +51,19 @@ func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitR
 	if err != nil {
 		return nil, err
 	}
-	if view, known := s.cfg.Log.View(req.GetTree()); known && len(paths) > 0 {
-		for _, p := range s.companionsOf(view, paths) {
-			paths, req.Paths = append(paths, p), append(req.Paths, []byte(p))
-		}
-	}
 	unchanged, err := parsePaths(req.GetUnchanged())
 	if err != nil {
 		return nil, err
 	}
 
-	req.Recheck = req.GetRecheck() && needHooks(paths)
 	w := &waiter{localService: s, req: req, judged: slices.Concat(paths, unchanged), command: lostedit.Command{
 		Node: string(s.cfg.Self), Begun: req.GetBegunNs(), Revision: s.cfg.Log.Revision(), Paths: paths, OnlyNew: req.GetOnlyNew(),
 	}}
+	if view, known := s.cfg.Log.View(req.GetTree()); known && len(paths) > 0 {
+		w.addCompanions(view)
+	}
+	req.Recheck = req.GetRecheck() && needHooks(w.command.Paths)
+
 	res, err := w.run(ctx)
 	if err == nil && ctx.Err() == nil && req.GetBegunNs() != 0 {
 		err = w.report(ctx, res)

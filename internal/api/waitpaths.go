@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/manifest"
@@ -17,32 +18,48 @@ import (
 )
 
 // newestOfPaths waits until this node's edits of some paths are committed, and returns a revision that has their newest state.
-func (w *waiter) newestOfPaths(ctx context.Context) (rev manifest.Revision, err error) {
-	paths := w.command.Paths
+func (w *waiter) newestOfPaths(ctx context.Context) (manifest.Revision, error) {
 	t, err := w.cfg.Trees.Await(ctx, w.req.GetTree())
 	if err != nil {
 		return 0, err
 	}
+
+	for {
+		if err := w.settlePaths(ctx, t); err != nil {
+			return 0, err
+		}
+		if err := w.cfg.Log.Barrier(ctx); err != nil {
+			return 0, err
+		}
+
+		// A link may just have been committed, and a node that has just started had an old view.
+		view, _ := w.cfg.Log.View(w.req.GetTree())
+		if !w.addCompanions(view) {
+			return revisionOfPaths(t, view, w.command.Paths, w.settled[t.Config.Name].LocalLinks)
+		}
+	}
+}
+
+// settlePaths waits until this node's edits of the command's paths are committed or held, and records the state of their tree.
+func (w *waiter) settlePaths(ctx context.Context, t *trees.Tree) error {
 	var st loop.Status
 	w.settled[t.Config.Name] = &st
-	err = t.Follow(ctx, func(ctx context.Context, t *trees.Tree) (err error) {
+	return t.Follow(ctx, func(ctx context.Context, t *trees.Tree) (err error) {
 		if err := t.Release.AwaitSaves(ctx); err != nil {
 			return err
 		}
-		if err = t.Syncer.WaitPaths(ctx, paths, 0, true); err == nil {
+		if err = t.Syncer.WaitPaths(ctx, w.command.Paths, 0, true); err == nil {
 			st, err = t.Syncer.LoopStatus(ctx)
 		}
 		return err
 	})
-	if err != nil {
-		return 0, err
-	}
-	if err := w.cfg.Log.Barrier(ctx); err != nil {
-		return 0, err
-	}
-	view, _ := w.cfg.Log.View(w.req.GetTree())
+}
+
+// revisionOfPaths returns the first revision with the state that some paths have in a view. It fails for one that is not replicated.
+func revisionOfPaths(t *trees.Tree, view manifest.View, paths []manifest.Path, local map[manifest.Path]bool) (manifest.Revision, error) {
+	var rev manifest.Revision
 	for _, p := range paths {
-		if err := behindLink(p, view.Manifest, st.LocalLinks); err != nil {
+		if err := behindLink(p, view.Manifest, local); err != nil {
 			return 0, err
 		}
 		switch n, _ := view.Manifest.Get(p); {
@@ -55,6 +72,15 @@ func (w *waiter) newestOfPaths(ctx context.Context) (rev manifest.Revision, err 
 		}
 	}
 	return rev, nil
+}
+
+// addCompanions extends a wait for some paths to the files that belong to them in a view. It reports whether any is new.
+func (w *waiter) addCompanions(view manifest.View) bool {
+	added := lists.Without(w.companionsOf(view, w.command.Paths), w.command.Paths)
+	w.command.Paths = slices.Concat(w.command.Paths, added)
+	w.judged = slices.Concat(w.judged, added)
+	w.req.Paths = lists.Bytes(w.command.Paths)
+	return len(added) > 0
 }
 
 // companionsOf returns the files that a wait for some paths includes.
