@@ -189,7 +189,7 @@ func (s *localService) decide(
 	}
 	switch {
 	case r.ruled > 0 || retryAll:
-		return &pb.ResolveResponse{Resolved: uint64(r.ruled), Failed: r.failed, Again: again, Hints: hints}, nil
+		return &pb.ResolveResponse{Resolved: uint64(r.ruled), Failed: r.failed, Again: again, Hints: hints, WholeTrees: r.wholeTrees}, nil
 	case len(r.failed) > 0:
 		return nil, refused("nothing was done: %s", strings.Join(r.failed, "; "))
 	}
@@ -203,15 +203,22 @@ func (s *localService) decide(
 type decisionResult struct {
 	ruled  int      // on how many paths it had an effect
 	failed []string // trees in which nothing could be decided, and why
+
+	wholeTrees []string // trees whose held directory was decided; each counts as one in ruled
 }
 
 func (s *localService) rule(ctx context.Context, trees []*trees.Tree, d decision) (r decisionResult) {
 	for _, t := range trees {
+		rootLost, _ := t.Current().Syncer.Worktree().Root().State()
 		n, err := s.ruleTree(ctx, t, d)
 		if err != nil {
 			r.failed = append(r.failed, fmt.Sprintf("tree %s: %v", t.Config.Name, err))
 		}
+
 		r.ruled += n
+		if n > 0 && rootLost != "" && d.verb != loop.Retry {
+			r.wholeTrees = append(r.wholeTrees, t.Config.Name)
+		}
 	}
 	return r
 }

@@ -38,7 +38,12 @@ func (a *app) showPreview(res *pb.ResolveResponse, verb string) (failed error) {
 		Effect string `json:"effect"`
 	}
 	changes, rows := []change{}, [][]string{{"TREE", "WOULD", "PATH"}}
+	var wholeTrees []string
 	for _, x := range res.GetAffected() {
+		if len(x.GetPath()) == 0 {
+			wholeTrees = append(wholeTrees, x.GetTree())
+		}
+
 		effect := cmp.Or(x.GetChange(), "replace")
 		if verb == "restore" {
 			effect = cmp.Or(map[string]string{"add": "remove", "delete": "recreate"}[effect], "replace")
@@ -53,7 +58,7 @@ func (a *app) showPreview(res *pb.ResolveResponse, verb string) (failed error) {
 			where = "on " + cmp.Or(a.otherNode, "this node") + " only"
 		}
 		table(a.textOut(), rows)
-		fmt.Fprintf(a.textOut(), "dry run: %s would change %s %s\n", verb, text.Plural(len(changes), "path"), where)
+		fmt.Fprintf(a.textOut(), "dry run: %s would change %s %s\n", verb, text.HeldScope(uint64(len(changes)), wholeTrees), where)
 	case failed == nil:
 		fmt.Fprintln(a.textOut(), "nothing to do:", a.fromOtherNode(res.GetNote()))
 	}

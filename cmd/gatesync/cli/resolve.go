@@ -129,7 +129,7 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 			if on.all { // the second line points to the other nodes, which get the command too
 				res.Note, _, _ = strings.Cut(res.GetNote(), "\n")
 			}
-			return a.showResolved(res, done, !a.noDaemon)
+			return a.showResolved(res, verb, done, !a.noDaemon)
 		})
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -145,14 +145,18 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 }
 
 // showResolved prints the result of approve, restore or retry. It fails if any tree has failed.
-func (a *app) showResolved(res *pb.ResolveResponse, done string, daemon bool) error {
+func (a *app) showResolved(res *pb.ResolveResponse, verb, done string, daemon bool) error {
 	var failed error
 	if len(res.GetFailed()) > 0 {
 		failed = fmt.Errorf("failed in some trees: %s", strings.Join(res.GetFailed(), "; "))
 	}
 	if res.GetResolved() > 0 {
-		fmt.Fprintf(a.textOut(), "%s %s\n", done, text.Plural(res.GetResolved(), "path"))
+		fmt.Fprintf(a.textOut(), "%s %s\n", done, text.HeldScope(res.GetResolved(), res.GetWholeTrees()))
 	}
+	if verb == "approve" && len(res.GetWholeTrees()) > 0 {
+		fmt.Fprintln(a.textOut(), "everything that differs in an approved directory goes to all nodes, unless the check or the guard holds it")
+	}
+
 	result := "; `gatesync wait` reports the result"
 	if !daemon {
 		result = "" // the command waits for it

@@ -191,16 +191,17 @@ func heldChange(verb string, it *pb.HeldItem, alike bool) Change {
 // resolve gives a daemon the decision about the named paths of each tree.
 func resolve(ctx context.Context, daemon pb.LocalClient, verb, node string, named map[string][]manifest.Path) (Result, error) {
 	var resolved uint64
-	var again []string
+	var again, wholeTrees []string
 	for _, tree := range slices.Sorted(maps.Keys(named)) {
 		for _, paths := range batches(named[tree]) {
 			res, err := daemon.Resolve(ctx, &pb.ResolveRequest{Action: verb, Tree: tree, Paths: paths})
 			resolved, again = resolved+res.GetResolved(), append(again, res.GetAgain()...)
+			wholeTrees = append(wholeTrees, res.GetWholeTrees()...)
 			if err == nil && len(res.GetFailed()) > 0 {
 				err = errors.New(strings.Join(res.GetFailed(), "; "))
 			}
 			if err != nil && resolved > 0 {
-				err = fmt.Errorf("only %s could be decided: %w", text.Plural(resolved, "path"), err)
+				err = fmt.Errorf("only %s could be decided: %w", text.HeldScope(resolved, wholeTrees), err)
 			}
 			if err != nil {
 				return Result{}, err
@@ -210,7 +211,7 @@ func resolve(ctx context.Context, daemon pb.LocalClient, verb, node string, name
 	done := map[string]string{
 		"approve": "Approved %s on %s.", "restore": "Put the cluster's version of %s back on %s.", "retry": "Retried %s on %s.",
 	}
-	said := fmt.Sprintf(done[verb], text.Plural(resolved, "path"), text.Name(node))
+	said := fmt.Sprintf(done[verb], text.HeldScope(resolved, wholeTrees), text.Name(node))
 	for _, hooks := range again {
 		said += " Started again in " + hooks + "."
 	}

@@ -2995,11 +2995,12 @@ func (x *ResolveRequest) GetForce() bool {
 type ResolveResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Resolved      uint64                 `protobuf:"varint,1,opt,name=resolved,proto3" json:"resolved,omitempty"`
-	Failed        []string               `protobuf:"bytes,2,rep,name=failed,proto3" json:"failed,omitempty"`     // trees in which nothing could be decided, and why: for people
-	Again         []string               `protobuf:"bytes,3,rep,name=again,proto3" json:"again,omitempty"`       // the hooks that retry has started, for people
-	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`         // why there was nothing to do, for people
-	Affected      []*HeldItem            `protobuf:"bytes,5,rep,name=affected,proto3" json:"affected,omitempty"` // of a preview
-	Hints         []string               `protobuf:"bytes,6,rep,name=hints,proto3" json:"hints,omitempty"`       // about paths that name nothing, and changes that stay held: for people
+	Failed        []string               `protobuf:"bytes,2,rep,name=failed,proto3" json:"failed,omitempty"`                           // trees in which nothing could be decided, and why: for people
+	Again         []string               `protobuf:"bytes,3,rep,name=again,proto3" json:"again,omitempty"`                             // the hooks that retry has started, for people
+	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`                               // why there was nothing to do, for people
+	Affected      []*HeldItem            `protobuf:"bytes,5,rep,name=affected,proto3" json:"affected,omitempty"`                       // of a preview
+	Hints         []string               `protobuf:"bytes,6,rep,name=hints,proto3" json:"hints,omitempty"`                             // about paths that name nothing, and changes that stay held: for people
+	WholeTrees    []string               `protobuf:"bytes,7,rep,name=whole_trees,json=wholeTrees,proto3" json:"whole_trees,omitempty"` // the trees whose held directory was decided; each counts as one in resolved
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3072,6 +3073,13 @@ func (x *ResolveResponse) GetAffected() []*HeldItem {
 func (x *ResolveResponse) GetHints() []string {
 	if x != nil {
 		return x.Hints
+	}
+	return nil
+}
+
+func (x *ResolveResponse) GetWholeTrees() []string {
+	if x != nil {
+		return x.WholeTrees
 	}
 	return nil
 }
@@ -6338,14 +6346,16 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12\x14\n" +
 	"\x05paths\x18\x03 \x03(\fR\x05paths\x12\x14\n" +
-	"\x05force\x18\x04 \x01(\bR\x05force\"\xb8\x01\n" +
+	"\x05force\x18\x04 \x01(\bR\x05force\"\xd9\x01\n" +
 	"\x0fResolveResponse\x12\x1a\n" +
 	"\bresolved\x18\x01 \x01(\x04R\bresolved\x12\x16\n" +
 	"\x06failed\x18\x02 \x03(\tR\x06failed\x12\x14\n" +
 	"\x05again\x18\x03 \x03(\tR\x05again\x12\x12\n" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x121\n" +
 	"\baffected\x18\x05 \x03(\v2\x15.gatesync.v1.HeldItemR\baffected\x12\x14\n" +
-	"\x05hints\x18\x06 \x03(\tR\x05hints\"\\\n" +
+	"\x05hints\x18\x06 \x03(\tR\x05hints\x12\x1f\n" +
+	"\vwhole_trees\x18\a \x03(\tR\n" +
+	"wholeTrees\"\\\n" +
 	"\x11RemoveNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1d\n" +
