@@ -41,7 +41,8 @@ func (n Note) holdsDeletion() bool {
 
 // isAboveLimit reports whether a deletion is held for the number of missing files.
 func (n Note) isAboveLimit() bool {
-	return n.holdsDeletion() && repair.ParseReason(n.Why).Cause != repair.RetiresService
+	cause := n.Reason().Cause
+	return n.holdsDeletion() && cause != repair.RetiresService && cause != repair.WithRetirement
 }
 
 // add records the hold of a file.
@@ -180,16 +181,20 @@ func (m *noteMap) emptyHeldDirs(committed *manifest.Manifest) []manifest.Path {
 
 // CurrentNotes returns Notes, with the present numbers in the reasons of held deletions. A stored note has those of
 // the moment when it was made, because rewriting all notes after each change would take too long.
+// A reason that names another path says so.
 func (s Status) CurrentNotes() map[manifest.Path]Note {
 	if s.committed == nil {
 		return s.Notes
 	}
 	notes, why := maps.Clone(s.Notes), heldDeletionReason(s.Notes, s.committed)
 	for p, n := range notes {
-		if n.isAboveLimit() {
+		switch {
+		case n.isAboveLimit():
 			n.Why = why
-			notes[p] = n
+		case n.holdsDeletion():
+			n.Why = n.Reason().For(p).String()
 		}
+		notes[p] = n
 	}
 	return notes
 }
@@ -197,8 +202,11 @@ func (s Status) CurrentNotes() map[manifest.Path]Note {
 // current returns the note of p as CurrentNotes has it.
 func (m *noteMap) current(p manifest.Path, committed *manifest.Manifest) Note {
 	n := m.at(p)
-	if n.isAboveLimit() {
+	switch {
+	case n.isAboveLimit():
 		n.Why = heldDeletionReason(m.byPath, committed)
+	case n.holdsDeletion():
+		n.Why = n.Reason().For(p).String()
 	}
 	return n
 }

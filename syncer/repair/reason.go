@@ -1,7 +1,11 @@
 package repair
 
 import (
+	"cmp"
+	"fmt"
 	"strings"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // Preview precedes the action of a dry run. An older daemon refuses an unknown action, but would ignore a new field.
@@ -33,6 +37,7 @@ const (
 	StillNamed                  // another file names what the edit removes
 	ToOtherTree                 // the path is a link to a folder of another tree, through which the gateway reads that one
 	RetiresService              // the deletion is within the limit of the guard, but takes from all gateways what they serve
+	WithRetirement              // the deletion is held together with one of RetiresService; it is shown, and never stored
 )
 
 // stillNamed is the label of a removal that is held for StillNamed.
@@ -41,6 +46,7 @@ const stillNamed = "still named"
 var causePrefixes = [...]string{
 	NotTried: Untried, HalfPair: AwaitsPair + ": ", Doubtful: "this may be a rollback or a restored backup: ", StillNamed: stillNamed + ": ",
 	ToOtherTree: "it is a link into another tree: ", RetiresService: "this would retire services on all gateways: ",
+	WithRetirement: "it is held with other deletions, which would retire services on all gateways: ",
 }
 
 // Reason says why a path is held. It is stored and sent as text, which older versions show as it is.
@@ -89,6 +95,49 @@ func (r Reason) IsHalf() bool { return !r.Left && r.Cause == HalfPair }
 
 // IsStillNamed reports whether the edit removes what another file names. The check has passed it.
 func (r Reason) IsStillNamed() bool { return !r.Left && r.Cause == StillNamed }
+
+// These are parts of the texts of RetiresService. They are stored in data directories, so they must not change.
+const (
+	beforeFolder, afterFolder   = " artifacts of ", " disappeared"
+	beforeStandIn, afterStandIn = "the other gateways still run the version that ", " has replaced; "
+	rootFolder                  = "the tree"
+)
+
+// EmptiedFolder returns the reason of deletions that leave a deployment folder without any artifact.
+func EmptiedFolder(folder manifest.Path, artifacts int) Reason {
+	text := fmt.Sprintf("all %d", artifacts) + beforeFolder + cmp.Or(string(folder), rootFolder) + afterFolder
+	return Reason{Cause: RetiresService, Text: text}
+}
+
+// LostStandIn returns the reason of deletions that include a file whose earlier version the other gateways still run.
+func LostStandIn(file manifest.Path) Reason {
+	const advice = "copy a corrected file, or get that version back with the `gatesync revert` that `gatesync status` prints"
+	return Reason{Cause: RetiresService, Text: beforeStandIn + file.Base() + afterStandIn + advice}
+}
+
+// For returns the reason as it is shown for a path. Deletions that are held together all store the same reason,
+// although it names only one folder or file.
+func (r Reason) For(p manifest.Path) Reason {
+	if r.Cause == RetiresService && !r.names(p) {
+		r.Cause = WithRetirement
+	}
+	return r
+}
+
+// names reports whether the text of RetiresService is about a path.
+func (r Reason) names(p manifest.Path) bool {
+	if strings.HasPrefix(r.Text, beforeStandIn) {
+		return strings.HasPrefix(r.Text, beforeStandIn+p.Base()+afterStandIn)
+	}
+
+	_, name, _ := strings.Cut(strings.TrimSuffix(r.Text, afterFolder), beforeFolder)
+	if name == rootFolder {
+		return true
+	}
+
+	folder := manifest.Path(name)
+	return p == folder || p.Under(folder) || folder.Under(p)
+}
 
 // Label says in short what holds a path: its guard, unless it is half of a pair or still named.
 func Label(guard, why string) string {

@@ -108,6 +108,9 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 		if loop.Guard(x.GetGuard()) == loop.GuardRoot { // only its reason names the command to paste
 			why = a.advise(x.GetWhy())
 		}
+		if g.reasonsDiffer {
+			why = "the reasons differ; for " + text.Path(string(x.GetPath())) + ": " + why
+		}
 		rows = append(rows, []string{x.GetTree(), x.GetGuard(), cmp.Or(x.GetChange(), "-"), stamp(x.GetTimeNs()), g.path(), why})
 	}
 	fittedTable(a.textOut(), rows)
@@ -167,6 +170,8 @@ type heldGroup struct {
 	first *pb.HeldItem
 	dir   string
 	n     int
+
+	reasonsDiffer bool // the reason of first is not that of all
 }
 
 func (g heldGroup) path() string {
@@ -199,6 +204,9 @@ func heldByPath(items []*pb.HeldItem, depth int) (groups []*heldGroup) {
 			groups = append(groups, at[k])
 		}
 		at[k].n++
+		if x.GetWhy() != at[k].first.GetWhy() {
+			at[k].reasonsDiffer = true
+		}
 	}
 	return groups
 }

@@ -38,6 +38,25 @@ func TestHeldIsSummedUp(t *testing.T) {
 	}
 }
 
+func TestASummedUpRowSaysWhoseReasonItShows(t *testing.T) {
+	var items []*pb.HeldItem
+	for i := range maxListed {
+		items = append(items,
+			&pb.HeldItem{Tree: "server", Guard: "check", Path: fmt.Appendf(nil, "alike/%d", i), Why: "refused"},
+			&pb.HeldItem{Tree: "server", Guard: "check", Path: fmt.Appendf(nil, "mixed/%d", i), Why: fmt.Sprint("error ", i)})
+	}
+
+	var out, errs bytes.Buffer
+	if err := (&app{Program: Program{Stdout: &out, Stderr: &errs}}).showHeld(items, false); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"paths)  refused\n", "paths)  the reasons differ; for mixed/0: error 0\n"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("no %q in\n%s", want, &out)
+		}
+	}
+}
+
 func TestJoinLine(t *testing.T) {
 	s := status.Status{Node: status.NodeStatus{Address: "10.0.0.1:7946"}, Trees: []status.TreeStatus{{Name: "server", Path: "/opt/my gw", Preset: "wso2"}}}
 	want := "gatesync join 10.0.0.1:7946 --token gs1-x \\\n    --tree 'server=/opt/my gw,preset=wso2'"
