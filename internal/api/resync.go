@@ -323,6 +323,10 @@ func (r Resync) progress(ctx context.Context) error {
 
 // waitsFor says why the resync has not ended.
 func (r Resync) waitsFor(ctx context.Context) string {
+	if !r.Log.Quorum() {
+		return cluster.ErrNoQuorum.Error() + "; `gatesync status` on a running member shows the missing members"
+	}
+
 	for _, t := range current(r.Trees) {
 		if why := unfinished(ctx, t); why != "" {
 			return fmt.Sprintf("tree %s: %s", t.Config.Name, why)

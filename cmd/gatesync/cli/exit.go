@@ -155,7 +155,21 @@ type repairError struct {
 
 func (e repairError) Unwrap() error { return e.error }
 
-// quorumAdvice says where to find the missing members, and what becomes of local edits.
+// noEditsError is the error of a command that does not leave local edits to be sent later.
+type noEditsError struct{ error }
+
+func (e noEditsError) Unwrap() error { return e.error }
+
+// withoutEdits marks the error of a command, unless that is one which sends or awaits local edits.
+func withoutEdits(cmd *cobra.Command, err error) error {
+	switch strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") {
+	case "wait", "resync", "approve", "restore", "retry", "conflicts restore", "lock":
+		return err
+	}
+	return noEditsError{err}
+}
+
+// quorumAdvice says where to find the missing members, and what becomes of the command or of local edits.
 func quorumAdvice(err error) string {
 	members := "see `gatesync status` for the missing members"
 	if errors.As(err, &noDaemonError{}) {
@@ -163,7 +177,12 @@ func quorumAdvice(err error) string {
 	}
 
 	repair, unfinished := errors.AsType[repairError](err)
+	hasNoEdits := !unfinished && errors.As(err, new(noEditsError))
 	switch {
+	case hasNoEdits && errors.Is(err, cluster.ErrNotCommitted):
+		return members + "; repeat the command when the quorum returns"
+	case hasNoEdits: // the command may have committed its change
+		return members + "; the cluster commits nothing until the quorum returns"
 	case !unfinished:
 		return members + "; local edits are kept until the quorum returns"
 	case repair.pending:

@@ -85,6 +85,32 @@ func TestMessagesExplainATimeout(t *testing.T) {
 	}
 }
 
+func TestMessagesMentionEditsOnlyForCommandsThatHaveThem(t *testing.T) {
+	const kept, repeat, waits = "local edits are kept", "repeat the command", "the cluster commits nothing"
+	notCommitted := cluster.NotCommitted(cluster.ErrNoQuorum)
+	root := Program{}.Command()
+	for _, c := range []struct {
+		command string
+		err     error
+		want    string
+	}{
+		{"publish", notCommitted, repeat},
+		{"publish", cluster.OutcomeUnknown(notCommitted), waits},
+		{"deploy commit", notCommitted, repeat},
+		{"rules set", cluster.ErrNoQuorum, waits},
+		{"wait", cluster.ErrNoQuorum, kept},
+		{"conflicts restore", notCommitted, kept},
+	} {
+		cmd, _, err := root.Find(strings.Fields(c.command))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := message(withoutEdits(cmd, c.err)); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.command, got, c.want)
+		}
+	}
+}
+
 func TestMessagesSayWhatBecomesOfEditsWithoutAQuorum(t *testing.T) {
 	a := &app{dataDir: t.TempDir(), Program: Program{Stderr: io.Discard}}
 	expect := func(r resyncReport, want string) {

@@ -58,11 +58,11 @@ func (p Program) Run(ctx context.Context, args []string) int {
 		a.offerValues(root)
 	}
 	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	if err != nil && !isSilent(err) {
 		said := a.commandLine(root, args).corrections(err)
 		if said == "" {
-			said = message(a.withPendingRepair(a.withResyncOnly(err)))
+			said = message(a.withPendingRepair(a.withResyncOnly(withoutEdits(cmd, err))))
 		}
 		fmt.Fprintf(p.Stderr, "gatesync: %s\n", said)
 	}

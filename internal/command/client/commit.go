@@ -86,7 +86,7 @@ func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, er
 	begunAt, err := c.settle(ctx, min(settleTimeout, o.Timeout))
 	switch {
 	case errors.Is(err, cluster.ErrNoQuorum):
-		return Result{}, err
+		return Result{}, cluster.NotCommitted(err)
 	case err != nil:
 		reason := strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "the time ran out")
 		c.Notice("uncommitted edits on this node may be committed after this change: " + reason)

@@ -228,7 +228,8 @@ func (c Client) reportWaiting(ctx context.Context, req *pb.WaitRequest, isOfRoll
 func waitReason(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) string {
 	now := gproto.CloneOf(req)
 	now.TimeoutNs, now.BegunNs, now.Recheck = int64(time.Second), 0, false
-	s, _ := Status(ctx, c) // the next call reports a daemon that does not answer
+	s, err := Status(ctx, c) // the next call reports a daemon that does not answer
+	lacksQuorum := err == nil && !s.Quorum
 	now.Revision = cmp.Or(req.GetRevision(), s.Revision)
 	awaitsEdits := req.GetRevision() == 0 && slices.ContainsFunc(s.Trees, hasOpenEdits)
 
@@ -239,6 +240,8 @@ func waitReason(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) stri
 		return describeLate(strings.Join(late(res), ", "), res)
 	case res.GetRollout() != "":
 		return "the rollout: `gatesync rollout status` shows how far it is"
+	case lacksQuorum:
+		return "a quorum, because a majority of the voters is not reachable"
 	case awaitsEdits:
 		return "the edits on this node to be committed"
 	default: // the call may be ending just now

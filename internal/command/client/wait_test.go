@@ -19,6 +19,8 @@ type fixedDaemon struct {
 	pb.LocalClient
 	answer *pb.WaitResponse
 	tree   string // the JSON fields of its tree's status
+
+	lacksQuorum bool
 }
 
 func (d fixedDaemon) Wait(context.Context, *pb.WaitRequest, ...grpc.CallOption) (*pb.WaitResponse, error) {
@@ -26,7 +28,8 @@ func (d fixedDaemon) Wait(context.Context, *pb.WaitRequest, ...grpc.CallOption) 
 }
 
 func (d fixedDaemon) Status(context.Context, *pb.StatusRequest, ...grpc.CallOption) (*pb.StatusResponse, error) {
-	return &pb.StatusResponse{Json: []byte(`{"members": [{"name": "gw1"}, {"name": "gw2"}], "trees": [{` + d.tree + `}]}`)}, nil
+	state := fmt.Sprintf(`{"quorum": %t, "members": [{"name": "gw1"}, {"name": "gw2"}], "trees": [{%s}]}`, !d.lacksQuorum, d.tree)
+	return &pb.StatusResponse{Json: []byte(state)}, nil
 }
 
 func TestWaitAndPublishJudgeAlike(t *testing.T) {
@@ -65,6 +68,13 @@ func TestWaitAndPublishJudgeAlike(t *testing.T) {
 				t.Errorf("%s: %v, want %s", name, got, c.want)
 			}
 		}
+	}
+}
+
+func TestAWaitNamesAMissingQuorum(t *testing.T) {
+	daemon := fixedDaemon{answer: &pb.WaitResponse{Revision: 7}, tree: `"unsent": 1`, lacksQuorum: true}
+	if got := waitReason(t.Context(), daemon, &pb.WaitRequest{}); !strings.HasPrefix(got, "a quorum") {
+		t.Errorf("it waits for %s", got)
 	}
 }
 
