@@ -87,7 +87,7 @@ func (a *app) client(conn pb.LocalClient) client.Client {
 	}
 	if !a.json {
 		c.Syncing = a.syncProgress()
-		c.Waiting = func(what string) { fmt.Fprintln(a.Stderr, "still waiting for", what) }
+		c.Waiting = func(what string) { a.printProgress("still waiting for " + what) }
 	}
 	return c
 }

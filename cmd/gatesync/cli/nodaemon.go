@@ -91,7 +91,7 @@ func (a *app) changeNode(ctx context.Context, fn nodeFunc) error {
 		stream, err := c.Resync(ctx, &pb.ResyncRequest{KeepRestored: true, BegunNs: begun.UnixNano()})
 		err = pieces.Each(stream, err, func(ev *pb.ResyncEvent) error {
 			if why := ev.GetWaiting(); why != "" && !a.json {
-				fmt.Fprintln(a.Stderr, "still waiting:", why)
+				a.printProgress("still waiting: " + why)
 			}
 			a.printLost(a.textErr(), ev.GetSummary().GetFiles())
 			return nil

@@ -39,6 +39,8 @@ type app struct {
 	otherNode string
 	// noDaemon is set once the command has started the node, which ends with it.
 	noDaemon bool
+	// lastProgress is the last line of printProgress.
+	lastProgress string
 }
 
 // Run runs one command line and returns its exit code.

@@ -163,6 +163,14 @@ func (p *progress) end() {
 	}
 }
 
+// printProgress prints a line about a wait, unless that equals the last such line. One goroutine calls it at a time.
+func (a *app) printProgress(line string) {
+	if line != a.lastProgress {
+		fmt.Fprintln(a.textErr(), line)
+	}
+	a.lastProgress = line
+}
+
 // syncProgress returns a function that shows the sync that will end last, and reports whether that has advanced.
 // On a terminal it redraws one line, which a call without members clears.
 func (a *app) syncProgress() func(...status.MemberStatus) bool {
@@ -177,10 +185,11 @@ func (a *app) syncProgress() func(...status.MemberStatus) bool {
 			}
 		}
 		advanced := line != "" && slowest.Done != done
-		if isTerminal(a.Stderr) && line != shown {
+		switch redraws := isTerminal(a.Stderr); {
+		case redraws && line != shown:
 			fmt.Fprintf(unescaped(a.Stderr), "\x1b[K\x1b[?7l%.*s\x1b[?7h\r", screenWidth-1, line) // a narrow terminal must not wrap it
-		} else if advanced {
-			fmt.Fprintln(a.textErr(), line)
+		case !redraws && advanced:
+			a.printProgress(line)
 		}
 		if shown = line; advanced {
 			done = slowest.Done

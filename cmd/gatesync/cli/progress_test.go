@@ -133,3 +133,34 @@ func TestTheLineOfASyncDoesNotWrap(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestAWaitRepeatsNoLineUntilItChanges(t *testing.T) {
+	var out strings.Builder
+	c := (&app{Program: Program{Stderr: &out}}).client(nil)
+	for _, what := range []string{"gw2", "gw2", "gw3", "gw3", "gw2"} {
+		c.Waiting(what)
+	}
+	c.Syncing(fetching(1))
+	c.Syncing(fetching(2))
+
+	want := "still waiting for gw2\nstill waiting for gw3\nstill waiting for gw2\ngw2: fetch content: 10 B of 90 B\n"
+	if got := out.String(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTheLineOfASyncIsDrawnOnce(t *testing.T) {
+	tty, text := terminal(t)
+	show := (&app{Program: Program{Stderr: tty}}).syncProgress()
+	show(fetching(1))
+	show(fetching(2))
+	if got := text(); strings.Count(got, "gw2: fetch") != 1 {
+		t.Errorf("%q", got)
+	}
+}
+
+// fetching returns a member whose line of progress is the same for any number of items.
+func fetching(items uint64) status.MemberStatus {
+	job := work.Status{What: content.Fetching, Done: work.Amount{Items: items, Bytes: 10}, Total: work.Amount{Bytes: 90}}
+	return status.MemberStatus{Name: "gw2", Alive: true, Work: []work.Status{job}}
+}

@@ -220,7 +220,7 @@ func (r *resyncReport) take(ev *pb.ResyncEvent) error {
 		r.summary = ev.GetSummary()
 	case ev.GetWaiting() != "":
 		if r.waiting = ev.GetWaiting(); !r.quiet {
-			fmt.Fprintln(r.app.textErr(), "still waiting:", r.app.advise(remedy.WithoutRetry(r.waiting)))
+			r.app.printProgress("still waiting: " + r.app.advise(remedy.WithoutRetry(r.waiting)))
 		}
 	}
 	return nil

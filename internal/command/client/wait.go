@@ -237,7 +237,7 @@ func waitReason(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) stri
 	case err != nil:
 		return "the cluster: " + err.Error()
 	case len(late(res)) > 0:
-		return describeLate(strings.Join(late(res), ", "), res)
+		return groupLate(res)
 	case res.GetRollout() != "":
 		return "the rollout: `gatesync rollout status` shows how far it is"
 	case lacksQuorum:
@@ -255,6 +255,41 @@ func hasOpenEdits(t status.TreeStatus) bool { return t.Busy+t.Pending+t.Unsent >
 // late names the members and targets that do not have the revision yet.
 func late(res *pb.WaitResponse) []string {
 	return slices.Concat(res.GetLate(), res.GetLateTargets())
+}
+
+// groupLate says why members and targets are late. It gives each reason once, after the names of all members that have it.
+func groupLate(res *pb.WaitResponse) string {
+	var reasons, general []string
+	members := map[string][]string{} // by reason
+	unexplained := late(res)
+	for _, why := range res.GetWhy() {
+		name, reason, _ := strings.Cut(why, ": ")
+		if !slices.Contains(res.GetLate(), name) {
+			general = append(general, why)
+			continue
+		}
+
+		if members[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		members[reason] = append(members[reason], name)
+		unexplained = lists.Without(unexplained, []string{name})
+	}
+	if len(reasons) == 0 {
+		return describeLate(strings.Join(unexplained, ", "), res)
+	}
+
+	parts := lists.Map(reasons, func(reason string) string { return strings.Join(members[reason], ", ") + ": " + reason })
+	if len(unexplained) > 0 {
+		parts = append(parts, "also for "+strings.Join(unexplained, ", "))
+	}
+	for _, why := range general {
+		isSaid := slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(part, why) })
+		if !isSaid {
+			parts = append(parts, why)
+		}
+	}
+	return strings.Join(parts, "; ")
 }
 
 // describeLate returns the names and why they are late. It names a single member once, although its reason begins with its name.

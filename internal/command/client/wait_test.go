@@ -99,6 +99,28 @@ func TestAWaitNamesOnlyEditsThatItWaitsFor(t *testing.T) {
 	}
 }
 
+func TestAWaitSaysEachReasonOnce(t *testing.T) {
+	one, two := []string{"gw2"}, []string{"gw2", "gw3"}
+	for _, c := range []struct {
+		late, why []string
+		want      string
+	}{
+		{one, []string{"gw2: tree web: slow"}, "gw2: tree web: slow"},
+		{two, nil, "gw2, gw3: run `gatesync status --node NAME` for details"},
+		{two, []string{"it is paused"}, "gw2, gw3: it is paused"},
+		{two, []string{"gw2: tree web: slow", "gw3: tree web: slow"}, "gw2, gw3: tree web: slow"},
+		{two, []string{"gw2: tree web: slow", "gw3: tree web: pinned"}, "gw2: tree web: slow; gw3: tree web: pinned"},
+		{two, []string{"gw3: tree web: slow"}, "gw3: tree web: slow; also for gw2"},
+		{one, []string{"gw2: tree web: it is paused", "it is paused"}, "gw2: tree web: it is paused"},
+		{one, []string{"gw2: tree web: slow", "it is paused"}, "gw2: tree web: slow; it is paused"},
+	} {
+		daemon := fixedDaemon{answer: &pb.WaitResponse{Late: c.late, Why: c.why}}
+		if got := waitReason(t.Context(), daemon, &pb.WaitRequest{}); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
 func TestWaitErrorNamesASingleMemberOnce(t *testing.T) {
 	for want, names := range map[string][]string{
 		"by gw2: tree web: slow":           {"gw2"},
