@@ -1,6 +1,8 @@
 package nfs
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"sync"
@@ -8,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/testbed/apim"
 	"github.com/gatesync/gatesync/raftstore/lease"
 )
@@ -177,6 +180,7 @@ func TestWaitIsTrueOnNFS(t *testing.T) {
 			b.in(t)
 			s := b.farm(3, f)
 			s.alternatingSaves()
+			s.offeredSave()
 			s.skippedFile()
 			s.refusal()
 		})
@@ -203,6 +207,41 @@ func (s *farm) alternatingSaves() {
 		s.save(n, savedAPI, api(savedAPI, edition(i)))
 		s.confirm(n)
 	}
+}
+
+// offeredSave requires that all machines soon see the new time that a node gives a saved file.
+// A gateway that saw it only after `wait` would load the file again, and lose the next save.
+func (s *farm) offeredSave() {
+	s.b.t.Helper()
+	timeOf := func(file string) int64 {
+		info, err := os.Stat(file)
+		s.b.check(err)
+		return info.ModTime().UnixNano()
+	}
+	onServer := s.b.server.path(s.export) + "/" + savedAPI
+
+	s.save(s.nodes[0], savedAPI, api(savedAPI, edition(5)))
+	eventually(s.b.t, time.Minute, "the save is written", func() error { return checkFile("/", onServer, s.serves[savedAPI]) })
+	written := timeOf(onServer)
+	eventually(s.b.t, time.Minute, "its file is offered", func() error {
+		if !artifact.IsOffer(written, timeOf(onServer)) {
+			return errors.New("it has the time of the save")
+		}
+		return nil
+	})
+
+	time.Sleep(4 * time.Second)
+	for _, n := range s.nodes {
+		onMount := (&carbonDisk{home: s.units[n].home}).file(savedAPI)
+		s.b.check(withinAsGateway(time.Minute, func() error {
+			info, err := os.Stat(onMount)
+			if err == nil && !artifact.IsOffer(written, info.ModTime().UnixNano()) {
+				return fmt.Errorf("%s still sees the time %v", n.name, info.ModTime())
+			}
+			return err
+		}))
+	}
+	s.confirm(s.nodes[0])
 }
 
 // skippedFile changes a file before the poll of the gateway that has written it, which takes the change for its own.

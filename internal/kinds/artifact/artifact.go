@@ -178,6 +178,8 @@ type Summary struct {
 	Rereads []Reread `json:"-"`
 	// Claimed has the files of the saves that are not whole yet or have just failed, for the same nodes.
 	Claimed []manifest.Path `json:"-"`
+	// Offered has the files that have just got a new modification time, for the same nodes. The newest is first.
+	Offered []manifest.Path `json:"-"`
 	// SavedAPIs has the APIs of which the gateway has just got a save, whole or not. It is sorted.
 	SavedAPIs []manifest.Path `json:"-"`
 	// Lacks has the artifacts of which the gateway serves no version, sorted by path.
@@ -217,7 +219,7 @@ func (s *Summary) Add(it Item) {
 const (
 	maxOfRevision = 3
 	maxOfState    = 9
-	// MaxWrittenBack bounds Summary.WrittenBack, Summary.Claimed and Summary.SavedAPIs.
+	// MaxWrittenBack bounds Summary.WrittenBack, Summary.Claimed, Summary.Offered and Summary.SavedAPIs.
 	MaxWrittenBack = 256
 	// MaxItems is the most that it has.
 	MaxItems = 10 * maxOfState
@@ -241,6 +243,7 @@ func (s Summary) Brief() Summary {
 		s.FirstAwaited, s.Placed = s.FirstAwaited[:MaxLacks], 0
 	}
 	s.Claimed = s.Claimed[:min(len(s.Claimed), MaxWrittenBack)]
+	s.Offered = s.Offered[:min(len(s.Offered), MaxWrittenBack)]
 	s.SavedAPIs = s.SavedAPIs[:min(len(s.SavedAPIs), MaxWrittenBack)]
 	s.Rereads = s.Rereads[:min(len(s.Rereads), MaxRereads)]
 	all := s.Items

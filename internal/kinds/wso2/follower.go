@@ -176,6 +176,7 @@ func (f *follower) Look(facts artifact.Facts) artifact.Report {
 		f.changed = facts.Now
 	}
 
+	f.openOffersOfMates()
 	report := f.withSavers(f.look(facts))
 	report.Successors = artifact.Unreleased(report.Successors, facts.Rollout)
 	f.echoes.expire(facts.Now)
@@ -406,7 +407,7 @@ func (f *follower) step(now time.Time, paths []manifest.Path) error {
 			f.offer(root, p)
 		}
 		if len(missed) > 0 {
-			f.echoes.note(now, f.report.Open, f.ledger.Timers)
+			f.echoes.note(missed, now, f.report.Open, f.ledger.Timers)
 		}
 		f.scanned = len(missed) == 0
 		return nil

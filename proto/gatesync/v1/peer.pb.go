@@ -1678,6 +1678,7 @@ type Artifacts struct {
 	Outages       []*Outage              `protobuf:"bytes,21,rep,name=outages,proto3" json:"outages,omitempty"`   // missing from older versions
 	Successors    []*Successor           `protobuf:"bytes,22,rep,name=successors,proto3" json:"successors,omitempty"`
 	SavedApis     [][]byte               `protobuf:"bytes,23,rep,name=saved_apis,json=savedApis,proto3" json:"saved_apis,omitempty"` // the paths of the APIs of which it has just got a save
+	Offered       [][]byte               `protobuf:"bytes,24,rep,name=offered,proto3" json:"offered,omitempty"`                      // the paths in a shared directory that its node has just given a new modification time
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1778,6 +1779,13 @@ func (x *Artifacts) GetSuccessors() []*Successor {
 func (x *Artifacts) GetSavedApis() [][]byte {
 	if x != nil {
 		return x.SavedApis
+	}
+	return nil
+}
+
+func (x *Artifacts) GetOffered() [][]byte {
+	if x != nil {
+		return x.Offered
 	}
 	return nil
 }
@@ -5005,7 +5013,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\tcondition\x18( \x01(\tR\tcondition\x12\x18\n" +
 	"\adrained\x18) \x01(\bR\adrained\x12#\n" +
 	"\rhides_process\x18* \x01(\bR\fhidesProcess\x12\"\n" +
-	"\rasks_for_turn\x18+ \x01(\bR\vasksForTurn\"\x92\x03\n" +
+	"\rasks_for_turn\x18+ \x01(\bR\vasksForTurn\"\xac\x03\n" +
 	"\tArtifacts\x12\x16\n" +
 	"\x06silent\x18\x01 \x01(\tR\x06silent\x12+\n" +
 	"\x05items\x18\x02 \x03(\v2\x15.gatesync.v1.ArtifactR\x05items\x12!\n" +
@@ -5019,7 +5027,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"successors\x18\x16 \x03(\v2\x16.gatesync.v1.SuccessorR\n" +
 	"successors\x12\x1d\n" +
 	"\n" +
-	"saved_apis\x18\x17 \x03(\fR\tsavedApis\"A\n" +
+	"saved_apis\x18\x17 \x03(\fR\tsavedApis\x12\x18\n" +
+	"\aoffered\x18\x18 \x03(\fR\aoffered\"A\n" +
 	"\tSuccessor\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12 \n" +
 	"\vapplication\x18\x02 \x01(\tR\vapplication\"N\n" +

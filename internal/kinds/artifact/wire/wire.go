@@ -17,6 +17,7 @@ func Encode(s *artifact.Summary) *pb.Artifacts {
 	}
 	m := &pb.Artifacts{Silent: s.Silent, Items: lists.Map(s.Items, EncodeItem), WrittenBack: s.WrittenBack, Abstains: s.Abstains}
 	m.Claimed = lists.Map(s.Claimed, encodePath)
+	m.Offered = lists.Map(s.Offered, encodePath)
 	m.SavedApis = lists.Map(s.SavedAPIs, encodePath)
 	m.Rereads = lists.Map(s.Rereads, encodeReread)
 	m.Outages = lists.Map(s.Outages, encodeOutage)
@@ -54,6 +55,7 @@ func Decode(m *pb.Artifacts) artifact.Summary {
 		Items:        lists.Map(atMost(m.GetItems(), artifact.MaxItems), DecodeItem),
 		WrittenBack:  lists.Map(atMost(m.GetWrittenBack(), artifact.MaxWrittenBack), plain),
 		Claimed:      lists.Map(atMost(m.GetClaimed(), artifact.MaxWrittenBack), decodePath),
+		Offered:      lists.Map(atMost(m.GetOffered(), artifact.MaxWrittenBack), decodePath),
 		SavedAPIs:    lists.Map(atMost(m.GetSavedApis(), artifact.MaxWrittenBack), decodePath),
 		Rereads:      lists.Map(atMost(m.GetRereads(), artifact.MaxRereads), decodeReread),
 		Outages:      outages,
