@@ -79,7 +79,7 @@ func (s *Syncer) HasCopies(edits map[manifest.Path]deploy.Edit) bool {
 		edit, wasPutBack := edits[c.Path]
 		hasItsContent := c.Lost.Kind == edit.Disk.Kind && c.Lost.Digest == edit.Disk.Digest
 		isContentUnknown := edit.Problem != ""
-		wasHeldBefore := c.Why == repair.SavedByAbort
+		wasHeldBefore := repair.IsSavedByAbort(c.Why)
 		return wasPutBack && (hasItsContent || isContentUnknown || wasHeldBefore)
 	})
 }

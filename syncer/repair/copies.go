@@ -41,6 +41,9 @@ func IsConflict(why string) bool { return CopyCause(why) == "" }
 // IsDiscarded reports whether a copy was saved only because a restore has discarded the file.
 func IsDiscarded(why string) bool { return why == SavedByRestore }
 
+// IsSavedByAbort reports whether a copy has held content that an aborted deployment has overwritten.
+func IsSavedByAbort(why string) bool { return why == SavedByAbort }
+
 // CopyCause names the command or the setting that has caused a copy. It returns "" for a conflict.
 func CopyCause(why string) string {
 	if strings.HasPrefix(why, SavedByRestore) {

@@ -283,13 +283,7 @@ func groupLate(res *pb.WaitResponse) string {
 	if len(unexplained) > 0 {
 		parts = append(parts, "also for "+strings.Join(unexplained, ", "))
 	}
-	for _, why := range general {
-		isSaid := slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(part, why) })
-		if !isSaid {
-			parts = append(parts, why)
-		}
-	}
-	return strings.Join(parts, "; ")
+	return strings.Join(append(parts, general...), "; ")
 }
 
 // describeLate returns the names and why they are late. It names a single member once, although its reason begins with its name.

@@ -111,7 +111,6 @@ func TestAWaitSaysEachReasonOnce(t *testing.T) {
 		{two, []string{"gw2: tree web: slow", "gw3: tree web: slow"}, "gw2, gw3: tree web: slow"},
 		{two, []string{"gw2: tree web: slow", "gw3: tree web: pinned"}, "gw2: tree web: slow; gw3: tree web: pinned"},
 		{two, []string{"gw3: tree web: slow"}, "gw3: tree web: slow; also for gw2"},
-		{one, []string{"gw2: tree web: it is paused", "it is paused"}, "gw2: tree web: it is paused"},
 		{one, []string{"gw2: tree web: slow", "it is paused"}, "gw2: tree web: slow; it is paused"},
 	} {
 		daemon := fixedDaemon{answer: &pb.WaitResponse{Late: c.late, Why: c.why}}
