@@ -154,7 +154,7 @@ func (a *app) showResolved(res *pb.ResolveResponse, verb, done string, daemon bo
 		fmt.Fprintf(a.textOut(), "%s %s\n", done, text.HeldScope(res.GetResolved(), res.GetWholeTrees()))
 	}
 	if verb == "approve" && len(res.GetWholeTrees()) > 0 {
-		fmt.Fprintln(a.textOut(), "everything that differs in an approved directory goes to all nodes, unless the check or the guard holds it")
+		fmt.Fprintln(a.textOut(), "all differences in an approved directory go to all nodes, unless the check or the guard holds them")
 	}
 
 	result := "; `gatesync wait` reports the result"
