@@ -287,7 +287,7 @@ func (r *decisionResult) dropRefused(ctx context.Context, list []*trees.Tree, pa
 		})
 		refused := slices.DeleteFunc(slices.Clone(held), func(p manifest.Path) bool { return st.Notes[p].Reason().Cause != repair.ByGuard })
 		if len(refused) > 0 {
-			r.ruled = max(0, r.ruled-len(refused))
+			r.ruled = max(len(r.wholeTrees), r.ruled-len(refused)) // a directory stays approved
 			r.failed = append(r.failed, fmt.Sprintf("tree %s: the check refuses %q (%s): correct it, or run `gatesync restore PATH`",
 				t.Config.Name, refused[0], st.Notes[refused[0]].Why))
 		} else if len(held) > 0 {
