@@ -50,7 +50,7 @@ demo: build ## three nodes on this machine with real files
 test: ## the small tests, for an ordinary user with Go alone: units, simulations, and the main scenarios with real daemons
 	@tools/runtests small -- $(TESTFLAGS)
 
-test-core: ## the medium tests: most scripts, more scenarios, one upgrade, one NFS guest
+test-core: ## the medium tests: all simulations, more scenarios, one upgrade, one NFS guest
 	@tools/runtests medium -- $(TESTFLAGS)
 
 test-rest: ## the large tests; PARTS='race nfs' chooses
@@ -215,11 +215,12 @@ reproducible: build
 vuln: tools ## known vulnerabilities; unlike `make check`, it fails offline
 	@tools/vulncheck $(TOOLS) $(VULN_DATABASE)
 
+# No check needs nfpm, which `make packages` builds for itself.
 tools: $(TOOLS_STAMP)
 $(TOOLS_STAMP):
 	@rm -f $(TOOLS)/stamp*
 	@echo "building the tools of the checks, which takes some minutes the first time"
-	GOBIN=$(TOOLS) go -C tools install tool
+	GOBIN=$(TOOLS) go -C tools install $$(go -C tools list tool | grep -v /nfpm$$)
 	@touch $@
 
 $(GOLANGCI):

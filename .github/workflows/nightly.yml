@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [race, models, promises, scenarios, upgrades, nfs, counts, gateways, guides, outages, packages, containers]
+        part: [race, replay, models, promises, scenarios, upgrades, nfs, counts, gateways, guides, outages, packages, containers]
     uses: ./.github/workflows/ci.yml
     with:
       script: full

@@ -23,7 +23,7 @@ func nameUser(path string, user byte) error {
 
 // Two nodes have different access lists, and the third has none.
 //
-//test:medium
+//test:large replay
 func TestChmodOfOnlyTheMaskIsReplicatedOnce(t *testing.T) {
 	t.Parallel()
 	vcluster.Run(t, func(t *testing.T, c *vcluster.Cluster) {

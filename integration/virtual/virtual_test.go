@@ -33,7 +33,7 @@ func scriptSize(script string) string {
 
 func TestSmallScripts(t *testing.T) { runScripts(t, "small") }
 
-//test:medium
+//test:large replay
 func TestScripts(t *testing.T) { runScripts(t, "medium") }
 
 //test:large models
@@ -69,10 +69,10 @@ func scriptJob(t *testing.T, path string) job {
 	}
 }
 
-//test:medium
+//test:large replay
 func TestSeeds(t *testing.T) { runSeeds(t, *firstSeed, *seeds) }
 
-//test:medium
+//test:large replay
 func TestMembersWithoutADaemon(t *testing.T) { runSeeds(t, firstTimerSeed, 2) }
 
 func runSeeds(t *testing.T, first, count uint64) {
