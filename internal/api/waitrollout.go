@@ -76,41 +76,22 @@ func (s *localService) waitOwnRollouts(ctx context.Context, since int64) (err er
 // waitRolloutSteps is waitRollouts with a timeout for each step, in addition to the time that the rules demand.
 func (s *localService) waitRolloutSteps(ctx context.Context, req *pb.WaitRequest, rev manifest.Revision) error {
 	tree, timeout := req.GetTree(), time.Duration(req.GetTimeoutNs())
-	isOnSchedule := s.watchSteps(tree)
-	isAtWork := func() bool { return s.isLoading(tree, rev) || s.handsOver(tree) || s.awaitsGateway(tree) }
-
-	late := func(context.Context) *pb.Obstacle {
-		if isOnSchedule(rev) || timeout == 0 || linkstate.IsDefaultTimeout(ctx, timeout) && isAtWork() {
+	last := ""
+	stuck := func(context.Context) *pb.Obstacle {
+		now, patience := "", timeout
+		if r := openRollout(s.cfg.Log, tree, rev); r != nil {
+			now, patience = s.rolloutProgress(tree, r), timeout+r.Rules.HealthFor
+		}
+		isAtWork := func() bool { return s.isLoading(tree, rev) || s.handsOver(tree) || s.awaitsGateway(tree) }
+		if now != last || timeout == 0 || linkstate.IsDefaultTimeout(ctx, timeout) && isAtWork() {
+			last = now
 			return nil
 		}
+
 		why := fmt.Sprintf("a step of the rollout has taken longer than the timeout of %s: see `gatesync rollout status`", timeout)
-		return &pb.Obstacle{Why: why, PatienceNs: int64(timeout)}
+		return &pb.Obstacle{Why: why, PatienceNs: int64(patience)}
 	}
-	return untilObstacle(ctx, late, func(ctx context.Context) error { return cmp.Or(waitRollouts(ctx, s.cfg.Log, tree, rev), ctx.Err()) })
-}
-
-// watchSteps returns a function that reports whether the rollouts up to a revision, in one tree or ("") in all, are on schedule.
-// They are if they have advanced since its last call, and for the time of health_for after that.
-func (s *localService) watchSteps(tree string) func(manifest.Revision) bool {
-	var last string
-	var nextStepAt time.Time
-	return func(rev manifest.Revision) bool {
-		var progress string
-		var healthFor time.Duration
-		for _, name := range treeNames(s.cfg.Log, tree) {
-			if r := openRollout(s.cfg.Log, name, rev); r != nil {
-				progress += s.rolloutProgress(name, r)
-				healthFor = max(healthFor, r.Rules.HealthFor)
-			}
-		}
-
-		if progress == last {
-			return time.Now().Before(nextStepAt)
-		}
-		last = progress
-		nextStepAt = time.Now().Add(healthFor)
-		return true
-	}
+	return untilObstacle(ctx, stuck, func(ctx context.Context) error { return cmp.Or(waitRollouts(ctx, s.cfg.Log, tree, rev), ctx.Err()) })
 }
 
 // rolloutProgress returns a value that changes when a rollout reaches a node, or the node's files or hooks advance.
