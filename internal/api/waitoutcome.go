@@ -217,7 +217,7 @@ func (w *waiter) answersFor(tree string) func(lostedit.Edit) bool {
 	}
 
 	var release lostedit.Release
-	if len(w.req.GetUnchanged()) == 0 {
+	if !w.req.GetIsForeign() {
 		release = lostedit.ReleaseIn(w.commitOf(tree, rev))
 	}
 	return release.Has

@@ -132,6 +132,8 @@ func (e editCommand) report(ctx context.Context, res client.Result) error {
 		rev = manifest.Revision(now.Revision)
 	}
 
+	e.how.IsForeign = res.Revision != rev
+
 	var untested []string
 	if (res.StepByStep || res.ContentRevision > res.Revision) && e.how.Wait != "none" {
 		var err error

@@ -33,6 +33,8 @@ type CommitOptions struct {
 
 	// Unchanged has the files of an edit that has found nothing to change. The refusal of another file is then no failure.
 	Unchanged []manifest.Path
+	// IsForeign is set if another command has made the awaited revision, whose author has yet to learn of a take-back.
+	IsForeign bool
 }
 
 // Edit is a changeset that is committed completely or not at all. Publish, Rollback and Revert prepare one.

@@ -51,7 +51,7 @@ func (c Client) AwaitNodes(ctx context.Context, tree string, rev manifest.Revisi
 
 	req := &pb.WaitRequest{
 		Revision: uint64(rev), Tree: tree, TimeoutNs: int64(max(o.Timeout, time.Millisecond)), BegunNs: time.Now().UnixNano(),
-		OnlyChanged: o.OnlyChanged, Unchanged: lists.Bytes(o.Unchanged), All: o.Wait == "all",
+		OnlyChanged: o.OnlyChanged, Unchanged: lists.Bytes(o.Unchanged), All: o.Wait == "all", IsForeign: o.IsForeign,
 	}
 	res, err := c.Await(ctx, req)
 	if err != nil {

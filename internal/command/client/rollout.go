@@ -36,7 +36,7 @@ func (c Client) AwaitRolloutEnd(ctx context.Context, tree string, rev manifest.R
 }
 
 func rolloutRequest(tree string, rev manifest.Revision, o CommitOptions) *pb.WaitRequest {
-	return &pb.WaitRequest{Revision: uint64(rev), Tree: tree, TimeoutNs: int64(o.Timeout), RolloutOnly: true}
+	return &pb.WaitRequest{Revision: uint64(rev), Tree: tree, TimeoutNs: int64(o.Timeout), RolloutOnly: true, IsForeign: o.IsForeign}
 }
 
 // rolloutEnd is AwaitRolloutEnd, and also returns what a complete rollout has not tested.

@@ -285,7 +285,9 @@ type WaitRequest struct {
 	All         bool     `protobuf:"varint,908,opt,name=all,proto3" json:"all,omitempty"`                                    // pass over no gateway that is out of service
 	OwnGateway  bool     `protobuf:"varint,909,opt,name=own_gateway,json=ownGateway,proto3" json:"own_gateway,omitempty"`    // do not pass over the gateway of this node
 	// The files of a command that has found nothing to change. Only their refusals fail the wait; on older daemons all do.
-	Unchanged     [][]byte `protobuf:"bytes,910,rep,name=unchanged,proto3" json:"unchanged,omitempty"`
+	Unchanged [][]byte `protobuf:"bytes,910,rep,name=unchanged,proto3" json:"unchanged,omitempty"`
+	// Another command has made the revision. The lost edits in the answer then do not count as reported to their author.
+	IsForeign     bool `protobuf:"varint,911,opt,name=is_foreign,json=isForeign,proto3" json:"is_foreign,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -430,6 +432,13 @@ func (x *WaitRequest) GetUnchanged() [][]byte {
 		return x.Unchanged
 	}
 	return nil
+}
+
+func (x *WaitRequest) GetIsForeign() bool {
+	if x != nil {
+		return x.IsForeign
+	}
+	return false
 }
 
 type WaitResponse struct {
@@ -6104,7 +6113,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\rStatusRequest\x12\x1b\n" +
 	"\tlast_hour\x18\x01 \x01(\bR\blastHour\"$\n" +
 	"\x0eStatusResponse\x12\x12\n" +
-	"\x04json\x18\x01 \x01(\fR\x04json\"\xcf\x03\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\"\xef\x03\n" +
 	"\vWaitRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04only\x18\x02 \x03(\tR\x04only\x12\x1d\n" +
@@ -6124,7 +6133,9 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x03all\x18\x8c\a \x01(\bR\x03all\x12 \n" +
 	"\vown_gateway\x18\x8d\a \x01(\bR\n" +
 	"ownGateway\x12\x1d\n" +
-	"\tunchanged\x18\x8e\a \x03(\fR\tunchanged\"\xa8\x05\n" +
+	"\tunchanged\x18\x8e\a \x03(\fR\tunchanged\x12\x1e\n" +
+	"\n" +
+	"is_foreign\x18\x8f\a \x01(\bR\tisForeign\"\xa8\x05\n" +
 	"\fWaitResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\aapplied\x18\x02 \x03(\tR\aapplied\x12\x12\n" +
