@@ -82,7 +82,7 @@ func (g *Gate) look() (busy bool, pause time.Duration) {
 	}
 	f.report, f.brief, f.ended = report, brief, facts.Now
 	f.wasDown = facts.Stopped
-	if report.AnswersAll() {
+	if report.AnswersAll() && f.disk.Held == 0 {
 		f.answered = report.Placed
 	}
 	if g.hooks != nil && g.facts.Tracker.EndLook(report.Open) {

@@ -45,13 +45,14 @@ func (r *reporter) Look(artifact.Facts) artifact.Report { return r.report }
 func TestAnsweredAdvancesOnlyWhenTheGatewayHasNothingLeftToLoad(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		report artifact.Report
-		want   manifest.Revision
+		report     artifact.Report
+		held, want manifest.Revision
 	}{
-		"all files are answered": {artifact.Report{}, 5},
-		"a file is pending":      {artifact.Report{Summary: artifact.Summary{Pending: 1}}, 4},
-		"a change has its time":  {artifact.Report{Open: time.Now()}, 4},
-		"the gateway is silent":  {artifact.Report{Summary: artifact.Summary{Silent: "the gateway does not run"}}, 4},
+		"all files are answered": {want: 5},
+		"a file is pending":      {report: artifact.Report{Summary: artifact.Summary{Pending: 1}}, want: 4},
+		"a change has its time":  {report: artifact.Report{Open: time.Now()}, want: 4},
+		"the gateway is silent":  {report: artifact.Report{Summary: artifact.Summary{Silent: "the gateway does not run"}}, want: 4},
+		"a guard holds a change": {held: 5, want: 4},
 	} {
 		follower := &reporter{}
 		g := New(Config{Tree: tree, Log: newLog(), Follower: follower})
@@ -59,6 +60,7 @@ func TestAnsweredAdvancesOnlyWhenTheGatewayHasNothingLeftToLoad(t *testing.T) {
 		g.look()
 
 		g.facts.Disk.Revision = 5
+		g.facts.Disk.Held = c.held
 		follower.report = c.report
 		g.look()
 
