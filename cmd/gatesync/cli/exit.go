@@ -100,10 +100,10 @@ func exitsOf(command string) string {
 		return rsyncExits
 	case "doctor":
 		return "0 no problems · 1 problems found, or failed · 2 wrong usage"
-	case "wait", "deploy", "deploy commit":
+	case "wait", "deploy", "deploy commit", "rollout abort":
 		return usual + " · 4 a change is held · 5 no quorum"
 	case "status", "token", "token list", "token revoke", "remove", "promote", "demote", "transfer", "rotate-ca",
-		"targets add", "targets remove", "rollout pause", "rollout resume", "rollout finish", "rollout abort", "deploy begin",
+		"targets add", "targets remove", "rollout pause", "rollout resume", "rollout finish", "deploy begin",
 		"approve", "restore", "retry", "conflicts restore", "rules set", "rules unset", "hold":
 		return usual + " · 5 no quorum"
 	}

@@ -43,7 +43,8 @@ single release, use ` + "`gatesync publish --rollout`" + `.`,
 		a.rolloutActionCmd("finish", "Apply the change to all nodes now",
 			"Apply the change to the remaining nodes without waiting for health checks."),
 		a.rolloutActionCmd("abort", "Take the change back on all nodes",
-			"Return all files to their state before the rollout. This creates a new revision,\nwhich `gatesync revert` can undo."),
+			"Return all files to their state before the rollout. This creates a new revision,\n"+
+				"which `gatesync revert` can undo. The command waits until the gateways run it."),
 	)
 	return a.jsonFlag(cmd)
 }

@@ -25,7 +25,7 @@ func (a *app) rolloutActionCmd(action, short, long string) *cobra.Command {
 	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree (needed if several have a rollout)")
 	cmd.Flags().StringVarP(&req.Why, "message", "m", "", "reason to show to other operators")
 	if action == "abort" {
-		durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait until the change is taken back")
+		durationVar(cmd.Flags(), &timeout, "timeout", "time limit for the take-back, and again for the gateways")
 	}
 	onlyLogs := action == "pause" || action == "resume" // these change no tree
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -58,17 +58,39 @@ func (a *app) steerRollout(ctx context.Context, daemon client.Client, req *pb.St
 		}
 		return a.printResult(facts, formats[req.GetAction()]+"\n", revisionsOf(r))
 	}
+
+	back, err := awaitTakeBack(ctx, daemon, r, timeout)
+	if err != nil {
+		return err
+	}
+	facts["revision"] = uint64(back)
+
+	how := client.CommitOptions{Wait: "live", Timeout: timeout, OnlyChanged: true, IsForeign: true}
+	at, err := daemon.AwaitNodes(ctx, r.Tree, back, how)
+	if err != nil {
+		return err
+	}
+
+	a.showReplication(at)
+	if err := at.Err(back, how); err != nil {
+		return errors.Join(a.printFacts(facts), fmt.Errorf("the take-back of %s has not reached all gateways: %w", revisionsOf(r), err))
+	}
+	return a.printResult(facts, "%s taken back on all nodes\n", revisionsOf(r))
+}
+
+// awaitTakeBack returns the revision that takes an aborted rollout back, once that is committed.
+func awaitTakeBack(ctx context.Context, daemon client.Client, r status.RolloutStatus, timeout time.Duration) (manifest.Revision, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	back, err := daemon.AwaitRolloutEnd(ctx, r.Tree, manifest.Revision(r.From), client.CommitOptions{Timeout: timeout})
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s will be taken back, but that is not complete yet: %w", revisionsOf(r), err)
+		return 0, fmt.Errorf("%s will be taken back, but that is not complete yet: %w", revisionsOf(r), err)
 	case back == nil:
-		return fmt.Errorf("nothing to take back: the files are the same as before %s, or all nodes already had them", revisionsOf(r))
+		return 0, fmt.Errorf("nothing to take back: the files are the same as before %s, or all nodes already had them", revisionsOf(r))
 	}
-	facts["revision"] = uint64(back.Revision)
-	return a.printResult(facts, "%s taken back on all nodes\n", revisionsOf(r))
+	return back.Revision, nil
 }
 
 // oneRollout returns the rollout that a command means.
