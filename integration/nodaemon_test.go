@@ -70,7 +70,7 @@ func TestNoDaemon_AdviceOfResyncWorks(t *testing.T) {
 	expectAnswer(t, a.ask("cat", "a.xml"), 0, "mine")
 
 	remove(t, b.tree, "")
-	expectAnswer(t, b.follow(b.ask("resync", "--quiet"), "restore"), 0, "restored")
+	expectAnswer(t, b.follow(b.ask("resync", "--quiet"), "restore"), 0, "put back")
 	expectFiles(t, map[string]string{"a.xml": "mine", "apis/59.xml": "59"}, b)
 
 	first := a.revision() + 1

@@ -209,7 +209,7 @@ type Proposer func(context.Context, Record, []manifest.Change) (manifest.Result,
 type AbortedError struct {
 	Cause   error
 	PutBack PutBack
-	Pending error // why the tree is not restored yet, or nil
+	Pending error // why the tree is not put back yet, or nil
 }
 
 func (e *AbortedError) Error() string {

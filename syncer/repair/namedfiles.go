@@ -93,7 +93,7 @@ func differing(a, b string) int {
 func Hint(typed string, held []string) string {
 	hint := fmt.Sprintf("%q is neither held nor a path of the cluster; paths are relative to the tree's root", typed)
 	if meant := similar(typed, held); meant != "" {
-		hint += fmt.Sprintf(": did you mean %q?", meant)
+		return hint + fmt.Sprintf(": did you mean %q?", meant)
 	}
-	return hint
+	return hint + "; if its deletion is committed, `gatesync rollback` brings it back"
 }

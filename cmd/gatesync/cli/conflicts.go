@@ -66,9 +66,10 @@ was kept.`,
 	on.treeFlag(ls)
 	on.nodeFlag(a.jsonFlag(show))
 	cmd.AddCommand(ls, show,
-		a.resolveConflicts("restore", "Send saved copies to all nodes, as new edits", "restored",
+		a.resolveConflicts("restore", "Send saved copies to all nodes, as new edits", "put back",
 			`Write a saved copy to its path in the node's tree. Like any other edit, it
-is replicated to all nodes. The content that it replaces stays in the history.
+is checked and replicated to all nodes, and `+"`gatesync wait`"+` reports the result.
+The content that it replaces stays in the history.
 This is the opposite of `+"`gatesync restore`"+`, which discards a local change.
 
 With the --data-dir of `+"`gatesync rsync`"+`, put its files back. ID may name a whole run.`),
@@ -120,6 +121,9 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 			for _, x := range res.GetConflicts() {
 				fmt.Fprintf(a.textOut(), "%s %s  %s\n", done, x.GetId(), text.Path(string(x.GetPath())))
 			}
+			if isOnItsWay := action == "restore" && len(res.GetConflicts()) > 0 && !a.noDaemon; isOnItsWay {
+				fmt.Fprintln(a.textErr(), a.advise("that is an edit on its node, like any other; `gatesync wait` there reports the result"))
+			}
 			return a.printFacts(listOf(res.GetConflicts(), newJSONConflict))
 		}
 		if action == "drop" {
@@ -151,7 +155,7 @@ func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))}
 		})
 		fmt.Fprintln(a.textErr(), a.advise(
-			"\n`gatesync conflicts show ID` prints the content; `restore ID` uses it on all nodes; `drop ID` deletes it"))
+			"\n`gatesync conflicts show ID` prints the content; `conflicts restore ID` uses it on all nodes; `conflicts drop ID` deletes it"))
 		return a.printFacts(facts)
 	})
 }

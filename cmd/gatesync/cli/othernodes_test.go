@@ -84,7 +84,7 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	s.want(run(t, "status", "--data-dir", s.path("edge")), exitDone, "`gatesync held --data-dir "+s.path("edge")+"`")
 	s.want(s.command("why", "api/1.xml"), exitDone, "`gatesync held --node edge"+here)
 	s.want(s.command("status", "--node", "edge"), exitDone, "--node edge"+here)
-	s.want(runWith(t, []string{"SUDO_USER=alice"}, "restore", "--node", "edge", "--data-dir", s.path("gw1")), exitDone, "restored")
+	s.want(runWith(t, []string{"SUDO_USER=alice"}, "restore", "--node", "edge", "--data-dir", s.path("gw1")), exitDone, "put back 1 path")
 	if back, err := os.ReadDir(s.path("edge-tree/api")); len(back) != files {
 		t.Errorf("%d of %d files are back when restore returns: %v", len(back), files, err)
 	}
@@ -102,7 +102,7 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	s.want(s.command("conflicts", "show", id), exitFailed, "`gatesync conflicts --all"+here)
 	s.want(s.command("conflicts", "restore", id), exitFailed, "add --node NAME")
 	s.want(s.command("conflicts", "drop", "--all"), exitDone, "no saved copies") // only those of gw1
-	s.want(s.command("conflicts", "restore", id, "--node", "edge"), exitDone, "restored "+id)
+	s.want(s.command("conflicts", "restore", id, "--node", "edge"), exitDone, "put back "+id)
 	soon(exitDone, "the loser", "cat", "api/1.xml")
 
 	if err := os.RemoveAll(s.path("edge-tree/api")); err != nil {

@@ -35,7 +35,7 @@ func (a *app) restoreCmd() *cobra.Command {
 			"local content becomes a saved copy (see `gatesync conflicts`).\n\n"+
 			"This command commits nothing. The changes that it leaves stay held until you discard\n"+
 			"or approve them. Without PATH, it refuses to remove a tree's first import.\n\n"+
-			"To undo a committed change, use `gatesync revert`. For a backup, use\n`gatesync restore-cluster`.", "restored")
+			"To undo a committed change, use `gatesync revert`. For a backup, use\n`gatesync restore-cluster`.", "put back")
 }
 
 func (a *app) retryCmd() *cobra.Command {
