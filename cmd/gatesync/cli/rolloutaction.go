@@ -67,12 +67,12 @@ func (a *app) steerRollout(ctx context.Context, daemon client.Client, req *pb.St
 
 	how := client.CommitOptions{Wait: "live", Timeout: timeout, OnlyChanged: true, IsForeign: true}
 	at, err := daemon.AwaitNodes(ctx, r.Tree, back, how)
-	if err != nil {
-		return err
-	}
-
+	facts["nodes"] = list(at.Nodes)
+	facts["why"] = list(at.Why)
+	facts["held"] = list(at.Held)
 	a.showReplication(at)
-	if err := at.Err(back, how); err != nil {
+
+	if err := cmp.Or(err, at.Err(back, how)); err != nil {
 		return errors.Join(a.printFacts(facts), fmt.Errorf("the take-back of %s has not reached all gateways: %w", revisionsOf(r), err))
 	}
 	return a.printResult(facts, "%s taken back on all nodes\n", revisionsOf(r))
