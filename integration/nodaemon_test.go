@@ -80,7 +80,8 @@ func TestNoDaemon_AdviceOfResyncWorks(t *testing.T) {
 		expectAnswer(t, resync, 4, "held")
 		list := b.follow(resync, "held")
 		expectAnswer(t, list, 0, "mass-delete")
-		expectAnswer(t, b.follow(list, verb), 0, verb+"d")
+		done := map[string]string{"approve": "approved", "restore": "put back"}
+		expectAnswer(t, b.follow(list, verb), 0, done[verb])
 		if verb == "restore" {
 			expectFiles(t, map[string]string{"apis/59.xml": "59"}, b)
 		}
