@@ -42,16 +42,16 @@ func (s *localService) describePart(view manifest.View) string {
 }
 
 // unfitFiles describes the files on this node that cannot be replicated.
+// Sockets and links out of the tree have no content that others could lack.
 func (w *waiter) unfitFiles(t *trees.Tree) []string {
 	name := t.Config.Name
 	settled := w.settled[name]
-	view, known := w.cfg.Log.View(name)
-	if settled == nil || !known {
+	if settled == nil {
 		return nil
 	}
 
 	paths := lists.Filter(settled.Noted[loop.GuardUnfit], func(p manifest.Path) bool {
-		return w.command.Covers(p) && !w.isExempt(t, p, settled.Notes[p].Entry, view.Manifest.Entry(p))
+		return w.command.Covers(p) && !settled.Notes[p].Entry.IsLinkOut(p) && !w.isExempt(t, p)
 	})
 	texts := lists.Map(paths[:min(len(paths), maxUnfitNamed)], func(p manifest.Path) string {
 		return fmt.Sprintf("tree %s: %q cannot be replicated (%s): change, delete or ignore it", name, p, settled.Notes[p].Why)
@@ -62,14 +62,8 @@ func (w *waiter) unfitFiles(t *trees.Tree) []string {
 	return texts
 }
 
-// isExempt reports whether a path may stay on this node, or is older than a command that waits only for its own changes.
-// Sockets and links out of the tree have no content that others could lack. In the place of a committed file, they make the nodes differ.
-func (w *waiter) isExempt(t *trees.Tree, p manifest.Path, onDisk, committed manifest.Entry) bool {
-	replacesFile := committed.IsLeaf()
-	if onDisk.IsLinkOut(p) && !replacesFile {
-		return true
-	}
-
+// isExempt reports whether a path is known to be no file, or to be older than a command that waits only for its own changes.
+func (w *waiter) isExempt(t *trees.Tree, p manifest.Path) bool {
 	root, done, err := t.Syncer.Worktree().Root().Borrow()
 	if err != nil {
 		return false
@@ -81,6 +75,5 @@ func (w *waiter) isExempt(t *trees.Tree, p manifest.Path, onDisk, committed mani
 		return false
 	}
 	isSpecial := st.Kind != manifest.File && st.Kind != manifest.Dir && st.Kind != manifest.Symlink
-	isOlder := w.command.OnlyNew && st.CTime < w.command.Begun
-	return isSpecial && !replacesFile || isOlder
+	return isSpecial || w.command.OnlyNew && st.CTime < w.command.Begun
 }

@@ -157,8 +157,8 @@ func (t *stateCache) put(state *pb.TreeState, failing string) {
 }
 
 // Waiting counts the paths that guards hold until an operator does something. what says in
-// short which of them can be approved or restored; the others cannot be replicated at all,
-// like a FIFO. Directories that are left behind with ignored files do not count, and
+// short which of them can be approved or put back. That leaves out a path that cannot be replicated, like a FIFO,
+// unless it has replaced a committed file. Directories that are left behind with ignored files do not count, and
 // neither do edits in a tree whose settings say that they may stay, or the files of another version of the gateway.
 func Waiting(st loop.Status) (paths int, what string) {
 	if st.RootLost != "" {
@@ -173,8 +173,13 @@ func Waiting(st loop.Status) (paths int, what string) {
 	var texts []string
 	for _, g := range guards {
 		noted := belowRoot(st.Noted[g])
-		switch paths += len(noted); {
-		case g == loop.GuardUnfit:
+		paths += len(noted)
+		if g == loop.GuardUnfit {
+			noted = st.Displaced
+		}
+
+		switch {
+		case len(noted) == 0:
 		case len(noted) == 1:
 			texts = append(texts, fmt.Sprintf("%q (%s)", noted[0], repair.Label(string(g), st.Notes[noted[0]].Why)))
 		default:

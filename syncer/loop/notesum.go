@@ -12,6 +12,7 @@ type noteSum struct {
 	notes      map[manifest.Path]Note
 	byGuard    map[Guard][]manifest.Path // in path order
 	localLinks map[manifest.Path]bool    // these are in neither of the two
+	displaced  []manifest.Path           // see Status.Displaced
 
 	edited    []Trouble // the first edits that are held because the tree takes none
 	editedAll int
@@ -46,6 +47,9 @@ func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *no
 			continue
 		}
 		s.byGuard[n.Guard] = append(s.byGuard[n.Guard], p)
+		if n.Guard == GuardUnfit && c.Entry.IsLeaf() {
+			s.displaced = append(s.displaced, p)
+		}
 		if a, _ := anc.Get(p); !c.Entry.Same(a.Entry) && !c.Entry.Same(n.Entry) && n.Guard != GuardVersion {
 			s.unplaced = max(s.unplaced, c.Revision)
 		}

@@ -52,6 +52,8 @@ type Status struct {
 
 	// LocalLinks has the links out of the tree that hide no committed entry. They are not in Notes.
 	LocalLinks map[manifest.Path]bool
+	// Displaced has the committed files in whose place is something that cannot be replicated, in path order.
+	Displaced []manifest.Path
 
 	committed *manifest.Manifest // for CurrentNotes
 
@@ -138,6 +140,7 @@ func (l *Loop) Status() Status {
 	s.Placed = l.steps.done
 	s.Inquiring = l.inquiry.phase != noInquiry && l.inquiry.provenance == nil && !l.root.lost() && !l.root.paused
 	s.Old = l.oldFiles()
+	s.Displaced = sum.displaced
 	s.Starting, s.LocalLinks = l.root.start != started || l.undoesOutside(), sum.localLinks
 	s.LastMissing, s.BeforeMissing = l.progress.lastMissing, l.progress.beforeMissing
 	s.HoldsChanged, s.MaxDelete = l.deletions.holds.touched, l.cfg.MaxDelete
