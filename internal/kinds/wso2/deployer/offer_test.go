@@ -2,6 +2,7 @@ package deployer
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,6 +46,21 @@ func TestTheDuplicateAfterAnOfferHidesNoError(t *testing.T) {
 	s.parser.add(Entry{Event: Failed, At: s.now, Tenant: SuperTenant, File: s.Path("server/" + string(pathOf("api/a"))), Duplicate: true})
 	s.step()
 	s.want("api/a", artifact.Refused, 0, "the context is in use", "First correct")
+}
+
+func TestNoAdviceDeletesAStockSequence(t *testing.T) {
+	for name, advice := range map[string]string{
+		"fault":      "Keep this file",
+		"main":       "Keep this file",
+		"fault-mail": "Change or delete one of the two",
+	} {
+		f := file{Version: Version{Digest: "stock"}, Memory: absent}
+		f.Refusal = &refusal{Error: "Duplicate sequence definition for key : " + name}
+
+		if _, got := f.consequences("revert the change"); !strings.HasPrefix(got, advice) {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
 }
 
 func TestAQueuedFileIsNotOffered(t *testing.T) {

@@ -205,6 +205,7 @@ var (
 	nullPointer     = regexp.MustCompile(`^java\.lang\.NullPointerException$`)
 	usedContext     = regexp.MustCompile(`URL context: .* is already registered`)
 	duplicate       = regexp.MustCompile(`\bDuplicate [\w -]+ (?:by the name|by name|for key)|already exists|already used within`)
+	duplicateStock  = regexp.MustCompile(`\bDuplicate sequence definition for key : (?:main|fault)(?:\s|$)`)
 )
 
 // stackLine reads a line of the stack trace that follows a failure.

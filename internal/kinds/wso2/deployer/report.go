@@ -300,6 +300,9 @@ func (f *file) consequences(undo string) (why, advice string) {
 		return servesEarlier + " After a restart with this file it would serve none.", correctAdvice
 	case r.Rival != "":
 		return fmt.Sprintf("It still serves %q, which is another version of the application.", r.Rival), "Delete the version that is to go."
+	case duplicateStock.MatchString(r.Error):
+		return "It already had a sequence of that name, as can happen when it sets up a new tenant, and serves that one instead.",
+			"Keep this file. Delete any other file with that sequence, and restart the gateways that report this, one after the other."
 	case duplicate.MatchString(r.Error), usedContext.MatchString(r.Error):
 		return "Another file had its name or its context, and was served instead. A restart loads only one of them.",
 			"Change or delete one of the two. If this file stays as it is, touch it on each gateway afterwards."
