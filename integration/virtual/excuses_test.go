@@ -74,7 +74,7 @@ func limitSentences() map[excuse]string {
 		limitSameFile:    "A good version of a file is lost with a bad or interrupted one that has replaced it",
 		limitBadBase:     "A take-back also replaces an edit of the bad version that its node could not commit",
 		limitOneChange:   "Good files are taken back together with a bad one of the same change",
-		limitDiscarded:   "gatesync saves content before it replaces it, unless a revision has it",
+		limitDiscarded:   "gatesync keeps a saved copy of content that it replaces, unless a revision has it",
 		limitSuperseded:  "A version that you write on another one replaces the refused version",
 		limitPairApart:   "One of two machines is ready while the other is down, even if it has just started and has missed changes",
 		limitOtherRoot:   "Another directory at the daemon's start is held, even if it was copied from the tree",
