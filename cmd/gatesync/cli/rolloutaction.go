@@ -72,7 +72,10 @@ func (a *app) steerRollout(ctx context.Context, daemon client.Client, req *pb.St
 	facts["held"] = list(at.Held)
 	a.showReplication(at)
 
-	if err := cmp.Or(err, at.Err(back, how)); err != nil {
+	if err == nil {
+		err = at.Err(back, how)
+	}
+	if err != nil {
 		return errors.Join(a.printFacts(facts), fmt.Errorf("the take-back of %s has not reached all gateways: %w", revisionsOf(r), err))
 	}
 	return a.printResult(facts, "%s taken back on all nodes\n", revisionsOf(r))
