@@ -84,7 +84,7 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	s.want(run(t, "status", "--data-dir", s.path("edge")), exitDone, "`gatesync held --data-dir "+s.path("edge")+"`")
 	s.want(s.command("why", "api/1.xml"), exitDone, "`gatesync held --node edge"+here)
 	s.want(s.command("status", "--node", "edge"), exitDone, "--node edge"+here)
-	s.want(runWith(t, []string{"SUDO_USER=alice"}, "restore", "--node", "edge", "--data-dir", s.path("gw1")), exitDone, "put back 1 path")
+	s.want(runWith(t, []string{"SUDO_USER=alice"}, "restore", "--node", "edge", "--data-dir", s.path("gw1")), exitDone, "put back 61 paths")
 	if back, err := os.ReadDir(s.path("edge-tree/api")); len(back) != files {
 		t.Errorf("%d of %d files are back when restore returns: %v", len(back), files, err)
 	}
