@@ -16,7 +16,7 @@ var copyTexts = [...]string{
 	SavedFromWriteBack:  "it was not committed yet when the gateway wrote the version that it runs over it",
 	SavedByAbort:        "it was held, and an aborted deployment overwrote it",
 	SavedByCommand:      "it was not committed yet when a later command on this node replaced it",
-	SavedCorrected:      "the gateway here had refused it, and a later version was committed",
+	SavedCorrected:      "it was refused here, and a later version was committed",
 	SavedHeldAtMove:     "it was held or refused when the tree moved to another directory",
 	SavedOlderAtMove:    "it is an ignored file that differed between two directories of the tree, and the other one was newer",
 	SavedOverwritten:    "the gateway wrote the version that it runs over it, before it was committed",

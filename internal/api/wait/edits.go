@@ -110,7 +110,7 @@ func unsentItem(e artifact.Unsent) artifact.Item {
 	why := "an edit of it waits on this node until the gateway has loaded it"
 	switch {
 	case e.IsHeld:
-		why = "an edit of it is held on this node, because the gateway has not loaded it"
+		why = "an edit of it is held on this node"
 	case e.AwaitsStart:
 		why = "an edit of it waits on this node until the gateway has started and loaded it"
 	}

@@ -105,7 +105,7 @@ func decisions(t status.TreeStatus) (out []Finding) {
 	}
 	if t.GatewayRefuses > 0 {
 		out = append(out, Finding{
-			Code: PathsHeld, Severity: Problem, Title: text.Plural(t.GatewayRefuses, "path") + " held, because the gateway here refuses an edit",
+			Code: PathsHeld, Severity: Problem, Title: text.Plural(t.GatewayRefuses, "path") + " held, because an edit has failed here",
 			Detail: "The other gateways keep the earlier version.", Command: showHeld,
 			Advice: "Correct the file. Or `gatesync restore` puts the cluster's files back.",
 		})
