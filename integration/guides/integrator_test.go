@@ -51,6 +51,8 @@ func TestRealMicroIntegrator(t *testing.T) {
 		{"a refused update", refusedCARUpdate},
 		{"a wrong role", releaseWithWrongRole},
 		{"a refused copy", refusedCARCopy},
+		{"a refused caller", refusedCaller},
+		{"a cut-off library", cutOffLibrary},
 		{"a slow refusal", slowRefusal},
 		{"a slow success", slowSuccess},
 		{"behind a balancer", handOverCARs},

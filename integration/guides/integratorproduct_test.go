@@ -38,6 +38,8 @@ type car struct {
 	noSwagger bool
 	wsdl      string // if set, a proxy service loads this URL while the CAR is deployed
 	backend   string // if set, a second API calls this URL before it answers
+	defines   string // if set, it has a sequence of this name
+	calls     string // if set, the API calls this sequence before it answers
 }
 
 func (c car) file() string { return c.name + "_" + c.version + ".car" }
@@ -84,7 +86,13 @@ func (c car) entries() map[string]string {
 		sequence := fmt.Sprintf(`<sequence %s name="%sLog"><log/></sequence>`, synapse.Namespace, c.name)
 		add("", c.name+"Log", "synapse/sequence", "log.xml", sequence)
 	}
+	if c.defines != "" {
+		add("", c.defines, "synapse/sequence", "part.xml", fmt.Sprintf(`<sequence %s name=%q><log/></sequence>`, synapse.Namespace, c.defines))
+	}
 	mediators := synapse.Answer(c.answer)
+	if c.calls != "" {
+		mediators = fmt.Sprintf(`<sequence key=%q/>`, c.calls) + mediators
+	}
 	if c.faulty {
 		mediators = `<class name="` + missingClass + `"/>` + mediators
 	}

@@ -26,7 +26,7 @@ const (
 	ToOtherTree                 // the path is a link to a folder of another tree, through which the gateway reads that one
 	RetiresService              // the deletion is within the limit of the guard, but takes from all gateways what they serve
 	WithRetirement              // the deletion is held together with one of RetiresService; it is shown, and never stored
-	LacksPart                   // the edit names a part that no committed file defines; Text is that name
+	LacksPart                   // the edit names a part that the other gateways lack, or drops one that they use; Text is its name
 )
 
 // stillNamed is the label of a removal that is held for StillNamed.
@@ -55,7 +55,7 @@ func (r Reason) IsHalf() bool { return !r.Left && r.Cause == HalfPair }
 // IsStillNamed reports whether the edit removes what another file names. The check has passed it.
 func (r Reason) IsStillNamed() bool { return !r.Left && r.Cause == StillNamed }
 
-// LackedPart returns the name for whose definition the edit waits, or "".
+// LackedPart returns the name of the part for which the edit is held, or "".
 func (r Reason) LackedPart() string {
 	if r.Cause != LacksPart {
 		return ""

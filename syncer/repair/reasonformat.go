@@ -19,7 +19,7 @@ var causePrefixes = [...]string{
 	NotTried: untriedPrefix, HalfPair: AwaitsPair + ": ", Doubtful: "this may be a rollback or a restored backup: ",
 	ToOtherTree: "it is a link into another tree: ", RetiresService: "this would retire services on all gateways: ",
 	WithRetirement: "it is held with other deletions, which would retire services on all gateways: ", StillNamed: stillNamed + ": ",
-	LacksPart: "it names a part that the other gateways lack: ",
+	LacksPart: "with it alone, the other gateways would lack a part that is in use: ",
 }
 
 // These are parts of the texts of RetiresService.

@@ -35,13 +35,13 @@ type LocalEdit struct {
 	Old, New manifest.Entry // the committed entry, and the one on the disk
 	Since    time.Time      // when it began to wait
 	IsHeld   bool
-	Lacks    string // the name for whose definition it is held, or ""
+	Lacks    string // the name of the Need for which it is held, or ""
 }
 
-// Need is a name without which a gateway loads an edit, and then fails its requests. No committed file defines it.
+// Need is a name that the other gateways would lack if an edit travelled alone. They would load it, and then fail requests.
 type Need struct {
-	Name      string
-	DefinedBy manifest.Path // a file that is not committed, or ""
+	Name string
+	With manifest.Path // the edit that defines the name or ends its use; "" if there is none
 }
 
 // Step is what happens next with a LocalEdit.
@@ -65,6 +65,8 @@ type Decision struct {
 	LocalEdit
 	Step Step
 	Why  string // with Hold, for people; Lacks takes its place
+	// IsMalformed is set if the edit is sent only so that the check holds it.
+	IsMalformed bool
 }
 
 // Unsent names a LocalEdit for the other nodes.

@@ -23,7 +23,7 @@ type References interface {
 	StillNamed(committed *manifest.Manifest, changes []manifest.Change) map[manifest.Path]string
 	// StillApplied does the same for what a remaining file uses without naming it. Such a removal may be meant.
 	StillApplied(committed *manifest.Manifest, changes []manifest.Change) map[manifest.Path]string
-	// Needs returns for each of some changes what it names and only another one defines.
-	// missed has a name for some paths that also counts if no change defines it.
+	// Needs returns for each of some changes what it names and only another one defines, and what it drops although that is in use.
+	// If several changes define a name, the first counts. missed has a name for some paths that also counts if no other change is about it.
 	Needs(committed *manifest.Manifest, changes []manifest.Change, missed map[manifest.Path]string) map[manifest.Path][]artifact.Need
 }

@@ -2,6 +2,7 @@ package wso2
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
@@ -38,13 +39,91 @@ func TestNeeds(t *testing.T) {
 			var got []manifest.Path
 			for p, needs := range (Gateway{}).References(tree.open).Needs(tree.committed, tree.changes(test.changes), nil) {
 				got = append(got, p)
-				got = append(got, lists.Map(needs, func(n artifact.Need) manifest.Path { return n.DefinedBy })...)
+				got = append(got, lists.Map(needs, func(n artifact.Need) manifest.Path { return n.With })...)
 			}
 
 			if want := lists.Map(test.want, namedPath); !slices.Equal(got, want) {
 				t.Errorf("it finds %v, want %v", got, want)
 			}
 		})
+	}
+}
+
+// needsOf returns all needs as text, such as "shop.car lacks audit without config.car".
+func needsOf(committed, changes map[string]string, missed map[manifest.Path]string) (all []string) {
+	tree := newNamedTree(committed)
+	for p, needs := range (Gateway{}).References(tree.open).Needs(tree.committed, tree.changes(changes), missed) {
+		for _, n := range needs {
+			all = append(all, strings.TrimSuffix(p.Base()+" lacks "+n.Name+" without "+n.With.Base(), " without "))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+func TestADamagedFileMayDefineWhatIsCalled(t *testing.T) {
+	const config, user = "/1/carbonapps/config.car", "api/orders.xml"
+	api := func(body string) string { return synapse("api", `name="orders"`, body) }
+	audit, calls := synapse("sequence", `name="audit"`, ""), api(`<sequence key="audit"/>`)
+	cutOff := apim.Archive([2]string{"a/sequence.xml", audit})[:60]
+	lacks := []string{"orders.xml lacks audit"}
+	type files = map[string]string
+
+	for name, test := range map[string]struct {
+		committed, changes files
+		want               []string
+	}{
+		"a CAR is cut off":              {nil, files{config: cutOff, user: calls}, lacks},
+		"a sequence is cut off":         {nil, files{"sequences/audit.xml": audit[:9], user: calls}, lacks},
+		"an API is cut off":             {nil, files{"api/other.xml": calls[:3], user: calls}, nil},
+		"a CAR is deleted":              {files{config: cutOff}, files{config: "", user: calls}, nil},
+		"it is of another tenant":       {nil, files{"/2/carbonapps/a.car": cutOff, user: calls}, nil},
+		"a committed file defines it":   {files{"sequences/audit.xml": audit}, files{config: cutOff, user: calls}, nil},
+		"a committed file calls it too": {files{"api/other.xml": calls}, files{config: cutOff, user: calls}, nil},
+		"a property of the message":     {nil, files{config: cutOff, user: api(`<log x="get-property('audit')"/>`)}, nil},
+		"a resource of the registry":    {nil, files{config: cutOff, user: api(`<sequence key="gov:/audit"/>`)}, nil},
+		"a computed key":                {nil, files{config: cutOff, user: api(`<sequence key="{//name}"/>`)}, nil},
+		"the product's own sequence":    {nil, files{config: cutOff, user: api(`<sequence key="fault"/>`)}, nil},
+	} {
+		if got := needsOf(test.committed, test.changes, nil); !slices.Equal(got, test.want) {
+			t.Errorf("%s: it finds %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func TestACARNeedsTheChangesOfThoseWhoUseWhatItDrops(t *testing.T) {
+	const config, shop, other = "/1/carbonapps/config.car", "/1/carbonapps/shop.car", "/1/carbonapps/other.car"
+	audit := [2]string{"a/sequence.xml", synapse("sequence", `name="audit"`, "")}
+	calls := [2]string{"b/api.xml", synapse("api", `name="orders"`, `<sequence key="audit"/>`)}
+	note := [2]string{"note.txt", "new"}
+	library, caller, plain := apim.Archive(audit), apim.Archive(calls), apim.Archive(note)
+	type files = map[string]string
+	both, withShop := files{config: library, shop: caller}, []string{"config.car lacks audit without shop.car"}
+
+	for name, test := range map[string]struct {
+		committed, changes files
+		wasMissed          bool
+		want               []string
+	}{
+		"both are updated": {committed: both, changes: files{config: plain, shop: plain}, want: withShop},
+		"both are deleted": {committed: both, changes: files{config: "", shop: ""}, want: withShop},
+		"the part moves": {
+			committed: both, changes: files{config: "", other: library, shop: plain}, want: []string{"config.car lacks audit without other.car"},
+		},
+		"the user's change is undone": {committed: both, changes: files{config: plain}, wasMissed: true, want: []string{"config.car lacks audit"}},
+		"the user is gone since":      {committed: files{config: library}, changes: files{config: plain}, wasMissed: true},
+		"the part stays":              {committed: both, changes: files{config: apim.Archive(audit, note), shop: plain}},
+		"its user does not change":    {committed: both, changes: files{config: plain, other: plain}},
+		"another file has it too":     {committed: files{config: library, other: library, shop: caller}, changes: files{config: "", shop: ""}},
+		"it is its own user":          {committed: files{shop: apim.Archive(audit, calls)}, changes: files{shop: "", other: plain}},
+	} {
+		missed := map[manifest.Path]string{}
+		if test.wasMissed {
+			missed[namedPath(config)] = "audit"
+		}
+		if got := needsOf(test.committed, test.changes, missed); !slices.Equal(got, test.want) {
+			t.Errorf("%s: it finds %q, want %q", name, got, test.want)
+		}
 	}
 }
 

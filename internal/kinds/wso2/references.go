@@ -38,7 +38,8 @@ type references struct {
 // names has what a file defines, and what it needs from others.
 type names struct {
 	provides.Names
-	api string // its name in the log, if it is an API
+	api       string // its name in the log, if it is an API
+	isDamaged bool   // it is no archive, or has not even a root element
 }
 
 // partFolders have the artifacts that others name.
@@ -192,7 +193,7 @@ func (r *references) forgetOldContent(committed *manifest.Manifest, changes int)
 	}
 }
 
-// namesOf returns the names in a file. It has none if it cannot be read, so that nothing is held on a guess.
+// namesOf returns the names in a file. It has none if it cannot be read.
 func (r *references) namesOf(p manifest.Path, e manifest.Entry) (all names) {
 	if e.Kind != manifest.File {
 		return names{}
@@ -219,14 +220,14 @@ func (r *references) namesOf(p manifest.Path, e manifest.Entry) (all names) {
 func namesInCAR(content io.Reader, size int64) names {
 	car, err := provides.ReadCAR(seekable(content), size)
 	if err != nil {
-		return names{}
+		return names{isDamaged: true}
 	}
 	return names{Names: car.Names}
 }
 
 func namesInDocument(document io.Reader) (all names) {
 	root, found := provides.ReadDocument(document)
-	all.Names = found
+	all.Names, all.isDamaged = found, root.Name.Local == ""
 	if root.Name.Local == "api" {
 		all.api = nameIn(provides.APIs, root)
 	}

@@ -46,11 +46,12 @@ type Edit struct {
 	artifact.LocalEdit
 	// Successors has the files that replace a deleted one under another name.
 	Successors []manifest.Path
-	// Needs has what the file names, and the other gateways lack.
+	// Needs has what the other gateways would lack with this edit alone. A successor also has those of its deletion.
 	Needs []artifact.Need
-	// NeedsNoJudge is set if the edit has no other gateway to harm, if the check will hold it,
-	// or if it deletes a file for whose deletion another gateway waits.
+	// NeedsNoJudge is set if the edit has no other gateway to harm, or if it deletes a file for whose deletion another gateway waits.
 	NeedsNoJudge bool
+	// IsMalformed is set if the check will hold the edit once it is sent.
+	IsMalformed bool
 	// IsRepair is set if the other gateways lack the service of a file. They can lose nothing by it, and should not wait for a poll here.
 	IsRepair bool
 	// IsAsked is set if a command waits for the edit, and IsOverdue if it has for as long as a gateway takes to launch.
@@ -60,7 +61,7 @@ type Edit struct {
 }
 
 // mustGo reports whether an edit waits neither for its gateway nor for another edit.
-func (e Edit) mustGo() bool { return e.NeedsNoJudge || e.IsRepair }
+func (e Edit) mustGo() bool { return e.NeedsNoJudge || e.IsMalformed || e.IsRepair }
 
 // Facts is what a node knows after a look at its gateway. That look has begun after all edits were found.
 type Facts struct {
@@ -213,7 +214,7 @@ func (j judge) answerTo(e Edit) answer {
 
 // alone returns the step of an edit without regard to health and to the others.
 func (j judge) alone(e Edit) artifact.Decision {
-	d := artifact.Decision{LocalEdit: e.LocalEdit}
+	d := artifact.Decision{LocalEdit: e.LocalEdit, IsMalformed: e.IsMalformed}
 	answer := j.answerTo(e)
 	switch {
 	case e.IsHeld:
@@ -242,11 +243,12 @@ func (j judge) alone(e Edit) artifact.Decision {
 	return d
 }
 
-// ofHeld sends a held edit once the gateway runs it. A deletion goes only if another file has taken its place,
-// because it would otherwise retire what the other gateways still serve.
+// ofHeld sends a held edit once the gateway runs it. A deletion goes only if another file has taken its place, or if only a need
+// has held it, because it would otherwise retire what the other gateways still serve.
 func (j judge) ofHeld(e Edit, a answer) artifact.Step {
 	isReplaced := slices.ContainsFunc(e.Successors, func(p manifest.Path) bool { return j.runs[p] != "" })
 	_, unitRuns := j.runs[e.Unit.Path]
+	hasPassed := e.Lacks != "" && len(e.Successors) == 0 // the gateway has loaded it, so only its needs keep it here
 
 	switch {
 	case e.IsSuperseded:
@@ -255,13 +257,13 @@ func (j judge) ofHeld(e Edit, a answer) artifact.Step {
 		return artifact.Send
 	case j.Gateway == Starting && a != refused:
 		return artifact.AwaitPoll
-	case j.Gateway != Serving && e.Lacks != "": // the gateway has loaded it, so only its needs keep it here
+	case j.Gateway != Serving && hasPassed:
 		return artifact.SendToTry
 	case j.Gateway != Serving:
 		return artifact.Hold
 	case a == awaited && j.expectsAnswer(e), slices.ContainsFunc(e.Successors, j.isPending):
 		return artifact.AwaitPoll
-	case isReplaced, a == loaded && unitRuns:
+	case isReplaced, a == loaded && (unitRuns || hasPassed):
 		return artifact.Send
 	}
 	return artifact.Hold

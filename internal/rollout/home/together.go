@@ -2,6 +2,7 @@ package home
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
@@ -16,6 +17,20 @@ type batch struct {
 
 	indexOf     map[manifest.Path]int
 	isSuccessor map[manifest.Path]bool
+}
+
+// SetNeeds gives edits the needs of their paths. A successor must not meet the file that it replaces, so it shares those of the deletion.
+func SetNeeds(edits []Edit, needs map[manifest.Path][]artifact.Need) {
+	shared := map[manifest.Path][]artifact.Need{}
+	for _, e := range edits {
+		for _, p := range e.Successors {
+			shared[p] = append(shared[p], needs[e.Path]...)
+		}
+	}
+
+	for i, e := range edits {
+		edits[i].Needs = slices.Concat(needs[e.Path], shared[e.Path])
+	}
 }
 
 // keepTogether changes decisions until no edit leaves without one that it depends on. Its rounds only keep edits back, so they end.
@@ -75,7 +90,7 @@ func (b batch) waitWith(i, other int) (hasChanged bool) {
 	return true
 }
 
-// keepWithNeeds lets an edit stay until the names that a file needs leave with it. That file is the edit itself, or its successor.
+// keepWithNeeds lets an edit stay until the edits that a file needs leave with it. That file is the edit itself, or its successor.
 func (b batch) keepWithNeeds(i int, user Edit) (hasChanged bool) {
 	d := &b.decisions[i]
 	before := d.Step
@@ -85,8 +100,8 @@ func (b batch) keepWithNeeds(i int, user Edit) (hasChanged bool) {
 
 	for _, need := range user.Needs {
 		other := artifact.Hold
-		if definer, isListed := b.indexOf[need.DefinedBy]; isListed {
-			other = b.decisions[definer].Step
+		if needed, isListed := b.indexOf[need.With]; isListed && !b.edits[needed].IsMalformed {
+			other = b.decisions[needed].Step
 		}
 
 		staysHere := !other.Sends() && !isWaiting(other)
@@ -95,7 +110,7 @@ func (b batch) keepWithNeeds(i int, user Edit) (hasChanged bool) {
 			d.Step, d.Lacks = artifact.Hold, need.Name
 			return true
 		case staysHere:
-			d.Step, d.Why = artifact.Hold, fmt.Sprintf("it belongs to %q, which names a part that the other gateways lack", user.Path)
+			d.Step, d.Why = artifact.Hold, fmt.Sprintf("it belongs to %q, with which the other gateways would lack a part", user.Path)
 			return true
 		case isWaiting(other), other == artifact.SendToTry && d.Step == artifact.Send:
 			d.Step = other
@@ -104,14 +119,18 @@ func (b batch) keepWithNeeds(i int, user Edit) (hasChanged bool) {
 	return d.Step != before
 }
 
-// releaseWithSuccessor sends a held deletion with a successor that this gateway has not run, such as the correction of a stopped one.
-// No later round would link the two, and the other gateways would keep both versions.
+// releaseWithSuccessor sends a held deletion with any successor that leaves, whatever its other successors do, and also if this gateway
+// has not run that one. No later round would link the two, and the other gateways would keep both versions.
 func (b batch) releaseWithSuccessor(deletion int) {
 	d := &b.decisions[deletion]
+	staysHeld := d.Step == artifact.Hold || d.IsHeld && isWaiting(d.Step)
+	if !staysHeld {
+		return
+	}
+
 	for _, p := range b.edits[deletion].Successors {
 		successor, isListed := b.indexOf[p]
-		leaves := isListed && b.decisions[successor].Step.Sends() && !b.edits[successor].NeedsNoJudge
-		if leaves && d.IsHeld && d.Step == artifact.Hold {
+		if isListed && b.decisions[successor].Step.Sends() && !b.edits[successor].IsMalformed {
 			d.Step = b.decisions[successor].Step
 		}
 	}

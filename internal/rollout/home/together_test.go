@@ -9,7 +9,7 @@ import (
 )
 
 func needing(e Edit, p manifest.Path) Edit {
-	e.Needs = append(e.Needs, artifact.Need{Name: "audit", DefinedBy: p})
+	e.Needs = append(e.Needs, artifact.Need{Name: "audit", With: p})
 	return e
 }
 
@@ -47,6 +47,36 @@ func TestAnEditStaysWithWhatItNeeds(t *testing.T) {
 	})
 }
 
+func TestALibraryStaysWithTheUserOfWhatItDrops(t *testing.T) {
+	const send, try, hold, poll = artifact.Send, artifact.SendToTry, artifact.Hold, artifact.AwaitPoll
+	shop := edit("shop.car", "1", "2", time.Second)
+	removed, next := edit("config-1.car", "1", "", time.Second), edit("config-2.car", "", "2", time.Second)
+	old := replacedBy(removed, next.Path)
+	lacking, malformed := held(removed), shop
+	lacking.Lacks, malformed.IsMalformed = "audit", true
+
+	facts := func(shopIs artifact.State, edits ...Edit) Facts {
+		SetNeeds(edits, map[manifest.Path][]artifact.Need{old.Path: {{Name: "audit", With: shop.Path}}})
+		if shopIs == "" {
+			return serving(said(nil, "shop.car", "2", "config-2.car", "2"), edits...)
+		}
+		return serving(said(item("shop.car", shopIs), "config-2.car", "2"), edits...)
+	}
+	stop := func(f *Facts) { f.Gateway, f.Now = Stopped, now.Add(ReturnTime) }
+
+	check(t, map[string]decideCase{
+		"both run":                   {facts("", shop, old, next), steps(send, send, send)},
+		"the user is pending":        {facts(artifact.Pending, shop, old, next), steps(poll, poll, poll)},
+		"the user is refused":        {facts(artifact.Refused, shop, old, next), steps(hold, hold, hold)},
+		"the check will stop it":     {facts(artifact.Pending, malformed, old, next), steps(send, hold, hold)},
+		"it is corrected":            {facts("", shop, held(old), held(next)), steps(send, send, send)},
+		"a removal stays":            {facts(artifact.Refused, held(shop), lacking), steps(hold, hold)},
+		"it leaves with its user":    {facts("", shop, lacking), steps(send, send)},
+		"also if the gateway stops":  {with(facts("", shop, lacking), stop), steps(try, try)},
+		"not if it has another hold": {facts("", shop, held(removed)), steps(send, hold)},
+	})
+}
+
 func TestEachKindOfSuccessorWaitsForTheDeletion(t *testing.T) {
 	const poll = artifact.AwaitPoll
 	old := replacedBy(edit("shop.war", "1", "", time.Second), "shop")
@@ -64,11 +94,27 @@ func TestEachKindOfSuccessorWaitsForTheDeletion(t *testing.T) {
 	})
 }
 
+func TestADeletionLeavesWithACorrectionBesideTheRefusedVersion(t *testing.T) {
+	const send, hold, poll = artifact.Send, artifact.Hold, artifact.AwaitPoll
+	old := replacedBy(edit("shop-1.car", "1", "", time.Hour), "shop-2.car", "shop-3.car")
+	faulty, correction := edit("shop-2.car", "", "2", time.Hour), edit("shop-3.car", "", "3", time.Second)
+	refused := said(item("shop-2.car", artifact.Refused), "shop-3.car", "3")
+	retried := said([]artifact.Item{{Path: "shop-2.car", State: artifact.Refused, IsRetried: true}}, "shop-3.car", "3")
+	pending := said(append(item("shop-2.car", artifact.Refused), item("shop-3.car", artifact.Pending)...))
+
+	check(t, map[string]decideCase{
+		"the correction is pending":  {serving(pending, held(old), held(faulty), correction), steps(poll, hold, poll)},
+		"it runs":                    {serving(refused, held(old), held(faulty), correction), steps(send, hold, send)},
+		"the refused one is retried": {serving(retried, held(old), held(faulty), correction), steps(send, poll, send)},
+		"one poll has loaded both":   {serving(refused, old, faulty, correction), steps(send, hold, send)},
+	})
+}
+
 func TestAHeldDeletionLeavesWithACorrectionThatItsGatewayCannotTry(t *testing.T) {
 	old := held(replacedBy(edit("shop-1.car", "1", "", time.Hour), "shop-2.car"))
 	stopped := func(age time.Duration, isMalformed bool) Facts {
 		next := edit("shop-2.car", "", "2", age)
-		next.NeedsNoJudge = isMalformed
+		next.IsMalformed = isMalformed
 		return with(serving(said(nil), old, next), func(f *Facts) { f.Gateway = Stopped })
 	}
 

@@ -35,10 +35,9 @@ func (g *Gate) describeEdits(ctx context.Context, edits []artifact.LocalEdit) []
 	recent := g.changesSince(lists.Earliest(earliest, time.Now().Add(-returnPeriod)))
 	view, _ := g.Log.View(g.cfg.Tree)
 	added, commands := addedAmong(edits), g.awaitingCommands()
-	needs := g.needsAmong(edits, view)
 
-	return lists.Map(edits, func(e artifact.LocalEdit) home.Edit {
-		described := home.Edit{LocalEdit: e, Needs: needs[e.Path]}
+	all := lists.Map(edits, func(e artifact.LocalEdit) home.Edit {
+		described := home.Edit{LocalEdit: e}
 		for _, c := range lists.Filter(commands, func(c *awaiting) bool { return c.covers(e) }) {
 			described.IsAsked = true
 			described.IsOverdue = described.IsOverdue || time.Since(lists.Latest(c.since, g.judging.servedAt)) >= serving.LaunchTime
@@ -51,17 +50,26 @@ func (g *Gate) describeEdits(ctx context.Context, edits []artifact.LocalEdit) []
 		if e.IsHeld {
 			described.IsSuperseded = e.New.HasContent() && g.isSuperseded(ctx, e, recent, known)
 		} else {
-			described.NeedsNoJudge = !isJudged || makesWay(e, others) || g.isMalformed(e, known)
+			described.NeedsNoJudge = !isJudged || makesWay(e, others)
+			described.IsMalformed = isJudged && g.isMalformed(e, known)
 		}
 		return described
 	})
+
+	home.SetNeeds(all, g.needsAmong(edits, view))
+	return all
 }
 
-// needsAmong returns home.Edit.Needs for each path. What a rollout still tries defines nothing, because it may be taken back.
+// needsAmong returns the needs of each path. What a rollout still tries defines nothing, because it may be taken back.
 func (g *Gate) needsAmong(edits []artifact.LocalEdit, view manifest.View) map[manifest.Path][]artifact.Need {
+	if g.cfg.Needs == nil {
+		return nil
+	}
+
 	var changes []manifest.Change
 	missed := map[manifest.Path]string{}
-	for _, e := range edits {
+	newestFirst := slices.SortedStableFunc(slices.Values(edits), func(a, b artifact.LocalEdit) int { return b.Since.Compare(a.Since) })
+	for _, e := range newestFirst { // a correction may lie beside the refused file
 		changes = append(changes, manifest.Change{Path: e.Path, New: e.New})
 		if e.Lacks != "" {
 			missed[e.Path] = e.Lacks
@@ -72,7 +80,7 @@ func (g *Gate) needsAmong(edits []artifact.LocalEdit, view manifest.View) map[ma
 	notes := g.facts.Disk.Notes
 	g.mu.Unlock()
 	changes = append(changes, notes.HeldByCheck()...)
-	if g.cfg.Needs == nil || len(changes)+len(missed) < 2 {
+	if len(changes)+len(missed) < 2 {
 		return nil
 	}
 

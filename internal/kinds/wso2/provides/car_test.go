@@ -89,7 +89,7 @@ func TestEachEncodingOfTheCheckIsRead(t *testing.T) {
 		if err := errors.Join(err, xmlcheck.Check(strings.NewReader(document))); err != nil {
 			t.Fatalf("%s: %v", c.declared, err)
 		}
-		if _, names := ReadDocument(strings.NewReader(document)); fmt.Sprint(names) != "{[a] [b]}" {
+		if _, names := ReadDocument(strings.NewReader(document)); fmt.Sprint(names) != "{[a] [b] [b]}" {
 			t.Errorf("%s: %v", c.declared, names)
 		}
 	}

@@ -59,6 +59,8 @@ func ServiceIn(kind string, root xml.StartElement) Service {
 type Names struct {
 	Defined []string `json:"-"`
 	Used    []string `json:"used,omitempty"`
+	// Called has those of Used that only a file can define. Others may be properties of a message, or resources of the registry.
+	Called []string `json:"-"`
 }
 
 // ReadDocument returns the root element of a document, and the names in it up to its first mistake.
@@ -81,12 +83,12 @@ func ReadDocument(document io.Reader) (root xml.StartElement, n Names) {
 				n.addElement(token, depth == definingDepth)
 			}
 			if token.Name.Local == "property" && Attribute(token, "name") == "sequenceName" { // a task has its own namespace
-				n.Used = append(n.Used, Attribute(token, "value"))
+				n.addKey(Attribute(token, "value"))
 			}
 			hasName = token.Name.Local == "parameter" && slices.Contains(namingParameters, Attribute(token, "name"))
 		case xml.CharData:
 			if hasName {
-				n.Used = append(n.Used, strings.TrimSpace(string(token)))
+				n.addKey(strings.TrimSpace(string(token)))
 			}
 		case xml.EndElement:
 			depth--
@@ -101,11 +103,26 @@ func ReadDocument(document io.Reader) (root xml.StartElement, n Names) {
 func (n *Names) add(other Names) {
 	n.Defined = append(n.Defined, other.Defined...)
 	n.Used = append(n.Used, other.Used...)
+	n.Called = append(n.Called, other.Called...)
 }
 
 func (n *Names) sort() {
 	slices.Sort(n.Used)
 	n.Used = slices.Compact(n.Used)
+
+	slices.Sort(n.Called)
+	n.Called = slices.Compact(n.Called)
+}
+
+// addKey notes the value of an attribute or a parameter that names a part.
+func (n *Names) addKey(key string) {
+	n.Used = append(n.Used, key)
+
+	isComputedOrInRegistry := strings.ContainsAny(key, "{$:/")
+	isBuiltIn := key == "main" || key == "fault"
+	if key != "" && !isComputedOrInRegistry && !isBuiltIn {
+		n.Called = append(n.Called, key)
+	}
 }
 
 // definingAttributes has the attribute with the name of each element that defines one.
@@ -133,7 +150,7 @@ func (n *Names) addElement(element xml.StartElement, mayDefine bool) {
 		case mayDefine && a.Name.Local == definingAttributes[element.Name.Local]:
 			n.Defined = append(n.Defined, a.Value)
 		case isTemplateCall, slices.Contains(namingAttributes, a.Name.Local):
-			n.Used = append(n.Used, a.Value)
+			n.addKey(a.Value)
 		case strings.Contains(a.Value, "get-property"):
 			for _, call := range propertyCall.FindAllStringSubmatch(a.Value, -1) {
 				n.Used = append(n.Used, call[1])
