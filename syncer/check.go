@@ -83,19 +83,29 @@ func (s *Syncer) passing(ctx context.Context, e loop.Propose, judge Check) (pass
 	}
 	for changes := e.Changes; ; {
 		if pass = changes; judge != nil {
-			if pass, why, err = judge(ctx, changes, refused); why != "" || err != nil {
+			if pass, why, err = judge(ctx, changes, refused); err != nil {
 				return nil, why, err
 			}
 		}
-		passed := pass // the loop may read it after ctx has ended
-		named := s.stillNamed(passed)
-		held, err := ask(ctx, s, func(l *loop.Loop) map[manifest.Path]loop.Note { return l.ToWithholdWith(passed, rest.Has, named) })
+
+		var held map[manifest.Path]loop.Note
+		if why != "" {
+			held = notesOfMalformed(changes, e.Malformed, why)
+			if len(held) == 0 || len(held) == len(changes) {
+				return nil, why, nil
+			}
+		} else {
+			passed := pass // the loop may read it after ctx has ended
+			named := s.stillNamed(passed)
+			held, err = ask(ctx, s, func(l *loop.Loop) map[manifest.Path]loop.Note { return l.ToWithholdWith(passed, rest.Has, named) })
+		}
 		if len(held) == 0 {
 			if len(refused) > 0 {
 				s.inbox.post(loop.Passed{Changes: pass})
 			}
 			return pass, "", err
 		}
+
 		s.inbox.post(loop.Withheld{Batch: e.Batch, Notes: held})
 		isHeld := func(c manifest.Change) bool { return held[c.Path].Guard != "" }
 		changes, refused = slices.DeleteFunc(slices.Clone(changes), isHeld), slices.DeleteFunc(slices.Clone(refused), isHeld)
@@ -103,6 +113,17 @@ func (s *Syncer) passing(ctx context.Context, e loop.Propose, judge Check) (pass
 			return nil, "all of its changes are held", nil
 		}
 	}
+}
+
+// notesOfMalformed returns a note with a refusal for each change that is malformed.
+func notesOfMalformed(changes []manifest.Change, isMalformed map[manifest.Path]bool, why string) map[manifest.Path]loop.Note {
+	notes := map[manifest.Path]loop.Note{}
+	for _, c := range changes {
+		if isMalformed[c.Path] {
+			notes[c.Path] = loop.Note{Guard: loop.GuardCheck, Reason: repair.ParseReason(why)}
+		}
+	}
+	return notes
 }
 
 // stillNamed asks Config.StillNamed about some changes.

@@ -295,6 +295,8 @@ type Propose struct {
 	IsApproved bool
 	// IsUntried is manifest.Changeset.IsUntried.
 	IsUntried bool
+	// Malformed has the paths that fall if the check refuses the batch, while the others get a check of their own. It may be empty.
+	Malformed map[manifest.Path]bool
 	// Begun, of a joiner, is saved before anything is proposed (State.Begun).
 	Begun *manifest.Revision
 	AsOf  manifest.Revision // of the view with which the changes were compared

@@ -22,6 +22,8 @@ type trial struct {
 	entry manifest.Entry
 	since time.Time
 	step  artifact.Step
+	// isMalformed is that of the last decision.
+	isMalformed bool
 	// isOfAnyContent is set for a file without a verdict of its own. A program may write that again faster than it is judged.
 	isOfAnyContent bool
 }
@@ -204,7 +206,7 @@ func (l *Loop) decideWaitingEdit(d artifact.Decision) {
 		l.holdWith(w, Note{Guard: GuardGateway, Reason: reasonOf(d), Entry: t.entry, Time: t.since.UnixNano()})
 		l.forgetAsReplacement(d.Path)
 	case d.Step != t.step:
-		t.step = d.Step
+		t.step, t.isMalformed = d.Step, d.IsMalformed
 		l.ready.add(w.path)
 		if d.New.Absent() && d.Step.Sends() {
 			l.awaitJudgement(w.path)

@@ -1,9 +1,12 @@
 package loop
 
 import (
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/deletions"
 	"github.com/gatesync/gatesync/syncer/repair"
@@ -29,6 +32,52 @@ func (l *Loop) withheld(ev Withheld) {
 		}
 		return held
 	})
+}
+
+// malformedIn returns Propose.Malformed. That has the units with a malformed edit, and the new directories that only these need.
+// Such an edit waits for no poll, so it is mere chance if it shares a batch with edits that the gateway has loaded.
+func (l *Loop) malformedIn(changes []manifest.Change) map[manifest.Path]bool {
+	units := map[manifest.Path]*artifact.Unit{}
+	for _, c := range changes {
+		w := l.works.get(c.Path)
+		if t := w.waits().trial; !t.isAbout(c.New) || !t.isMalformed {
+			continue
+		}
+		if unit := l.unitOf(w); unit.Path != "" { // it is zero after an approval
+			units[unit.Path] = &unit
+		}
+	}
+	if len(units) == 0 {
+		return nil
+	}
+
+	malformed := map[manifest.Path]bool{}
+	for _, c := range changes {
+		if atOrAbove(units, c.Path) != nil {
+			malformed[c.Path] = true
+		}
+	}
+
+	isAboveUnit := directoriesAbove(slices.Collect(maps.Keys(units)))
+	isNeeded := directoriesAbove(lists.Collect(changes, func(c manifest.Change) (manifest.Path, bool) {
+		return c.Path, !malformed[c.Path] && !isAboveUnit[c.Path]
+	}))
+	for _, c := range changes {
+		if isAboveUnit[c.Path] && !isNeeded[c.Path] {
+			malformed[c.Path] = true
+		}
+	}
+	return malformed
+}
+
+func directoriesAbove(paths []manifest.Path) map[manifest.Path]bool {
+	above := map[manifest.Path]bool{}
+	for _, p := range paths {
+		for dir := p.Dir(); dir != ""; dir = dir.Dir() {
+			above[dir] = true
+		}
+	}
+	return above
 }
 
 // ToWithhold returns a note for each of some changes that must not be committed although the check passes them:
