@@ -2,18 +2,34 @@ package node
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/rollout/control"
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/rules"
 )
 
 func (n *replication) rollouts() *control.RolloutControl {
 	return &control.RolloutControl{
 		Self: n.file.Node, Log: n.log, Gateways: n.gateways(), Logger: n.logger, Now: time.Now,
-		Has: n.blobs.Has, Fetch: n.carrier.Fetch, Spread: n.carrier.Spread,
+		Has: n.blobs.Has, Fetch: n.carrier.Fetch, Spread: n.carrier.Spread, References: n.references,
 	}
+}
+
+// references goes by the preset of most members, because the leader may lack the tree.
+func (n *replication) references(tree string) kind.References {
+	preset := lists.OfTree(n.own.CommonRules(), tree).GetPreset()
+	gateway, refers := kinds.Named(preset).(kind.Referring)
+	if !refers || rules.Of(n.log.Rules(), tree).Value(rules.References) != rules.ReferencesHold {
+		return nil
+	}
+	return gateway.References(func(d manifest.Digest) (io.ReadCloser, error) { return n.blobs.Open(d) })
 }
 
 func (n *replication) gateways() control.Gateways {

@@ -71,7 +71,7 @@ func (t *trial) stageOf(now situation) stage {
 	isOfRollout := func(commit manifest.Commit) bool { return commit.Revision > r.Base && commit.Revision <= r.Newest }
 	all := takeback.PendingOf(lists.Filter(recent, isOfRollout))
 
-	s := stage{rollout: r, files: now.view.Manifest, all: all}
+	s := stage{rollout: r, files: now.view.Manifest, all: all, references: t.references}
 	s.hasTakeBack = lists.Count(recent, isOfRollout) > len(all)
 	s.unproven = lists.Filter(all, func(commit manifest.Commit) bool { return commit.Revision > proven })
 	for _, g := range now.gateways {

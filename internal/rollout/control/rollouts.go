@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -36,8 +37,10 @@ type RolloutControl struct {
 	Has    func(manifest.Digest) bool
 	Fetch  func(ctx context.Context, blobs []manifest.BlobRef, bases manifest.Bases, done func(manifest.Digest, error)) error
 	Spread func(ctx context.Context, blobs []manifest.BlobRef, bases manifest.Bases) ([]manifest.Receipt, error)
-	Logger *slog.Logger
-	Now    func() time.Time
+	// References returns a reader of the names by which a tree's files need each other, or nil. It may be nil itself.
+	References func(tree string) kind.References
+	Logger     *slog.Logger
+	Now        func() time.Time
 
 	trials map[string]*trial    // by tree
 	clocks map[string]turnClock // by tree
@@ -116,6 +119,9 @@ func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
 		r, t := *v.Rollout, c.trials[tree.Name]
 		if t == nil || t.base != r.Base {
 			t = newTrial(tree.Name, r.Base)
+			if c.References != nil {
+				t.references = c.References(tree.Name)
+			}
 		}
 		trials[tree.Name] = t
 		commits, _ := c.Log.Since(tree.Name, t.read) // the history is not trimmed behind a rollout

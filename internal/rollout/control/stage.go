@@ -5,6 +5,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -22,6 +23,8 @@ type stage struct {
 	others   []Gateway // they have none
 
 	hasTakeBack bool // the rollout has one, which a gateway may get only in its turn
+
+	references kind.References // nil if the tree's files do not name each other
 }
 
 // refusedRelease returns the commits to take back because a canary has refused one of their files, and the reason.
@@ -41,8 +44,29 @@ func (s stage) refusedRelease() (falling takeback.Pending, why string) {
 	return nil, ""
 }
 
-// fallingCopies returns what goes back with some refused files. Only an operator's own steps declare a revision to be one change.
+// fallingCopies returns what goes back with some refused files. That includes the copies that name their parts,
+// and those that have dropped a part of their earlier versions.
 func (s stage) fallingCopies(files []manifest.Path) takeback.Pending {
+	falling := s.copiesOf(files)
+	if len(falling) == 0 || s.references == nil {
+		return falling
+	}
+
+	copies := takeback.Pending(lists.Filter(s.unproven.OnTrial(), takeback.InPlace))
+	needs := s.references.Needs(s.files, copies.TakeBack(s.files, "").Changes, nil)
+	for known := 0; known < len(files); falling = s.copiesOf(files) {
+		known = len(files)
+		for _, file := range falling.Files(func(manifest.Committed) bool { return true }) {
+			for _, need := range lists.Filter(needs[file], func(n artifact.Need) bool { return n.With != "" }) {
+				files = lists.AppendNew(files, need.With)
+			}
+		}
+	}
+	return falling
+}
+
+// copiesOf returns the copies of some files. Only an operator's own steps declare a revision to be one change.
+func (s stage) copiesOf(files []manifest.Path) takeback.Pending {
 	falling := s.unproven.FallingCopies(files...)
 	if policyOf(s.rollout).sparesEdits {
 		return falling.OfApplications(files...)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -36,7 +37,8 @@ type trial struct {
 	grace      time.Duration // for the present kind of trouble
 	graceSince time.Time
 
-	roster roster
+	roster     roster
+	references kind.References // see RolloutControl.References
 }
 
 // revert is a revision that restored the files of a proven revision.
