@@ -56,7 +56,8 @@ func replaceDependentCARs(g *guide, old dependentCARs, copies, missing string) {
 	if err := gw1.RunAs("wso2", enter+"rm "+old.library.file()+" "+old.caller.file()+"; "+copies).Err(); err != nil {
 		g.t.Fatal(err)
 	}
-	holds(g, gw1, "gatesync wait --timeout 4m", missing)
+	holds(g, gw1, "gatesync wait --timeout 4m", "gatesync restore")
+	gw1.Must(g.t, "gatesync held --all | grep 'would lack a part that is in use: "+missing+"'")
 	time.Sleep(2 * stockPoll) // a file that has reached the other host would show by then
 	if !spared.answers().only(version(old.caller.answer)) {
 		g.t.Errorf("the other gateway has not kept the earlier release: %s", spared)

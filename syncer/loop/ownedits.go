@@ -22,8 +22,8 @@ type trial struct {
 	entry manifest.Entry
 	since time.Time
 	step  artifact.Step
-	// isMalformed is that of the last decision.
-	isMalformed bool
+	// mayFailCheck is that of the last decision.
+	mayFailCheck bool
 	// isOfAnyContent is set for a file without a verdict of its own. A program may write that again faster than it is judged.
 	isOfAnyContent bool
 }
@@ -206,7 +206,7 @@ func (l *Loop) decideWaitingEdit(d artifact.Decision) {
 		l.holdWith(w, Note{Guard: GuardGateway, Reason: reasonOf(d), Entry: t.entry, Time: t.since.UnixNano()})
 		l.forgetAsReplacement(d.Path)
 	case d.Step != t.step:
-		t.step, t.isMalformed = d.Step, d.IsMalformed
+		t.step, t.mayFailCheck = d.Step, d.MayFailCheck
 		l.ready.add(w.path)
 		if d.New.Absent() && d.Step.Sends() {
 			l.awaitJudgement(w.path)

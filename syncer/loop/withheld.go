@@ -34,13 +34,13 @@ func (l *Loop) withheld(ev Withheld) {
 	})
 }
 
-// malformedIn returns Propose.Malformed. That has the units with a malformed edit, and the new directories that only these need.
-// Such an edit waits for no poll, so it is mere chance if it shares a batch with edits that the gateway has loaded.
+// malformedIn returns Propose.Malformed. That has the units with an edit that may fail the check, and the new directories
+// that only these need. A malformed edit waits for no poll, so it shares a batch with the others by mere chance.
 func (l *Loop) malformedIn(changes []manifest.Change) map[manifest.Path]bool {
 	units := map[manifest.Path]*artifact.Unit{}
 	for _, c := range changes {
 		w := l.works.get(c.Path)
-		if t := w.waits().trial; !t.isAbout(c.New) || !t.isMalformed {
+		if t := w.waits().trial; !t.isAbout(c.New) || !t.mayFailCheck {
 			continue
 		}
 		if unit := l.unitOf(w); unit.Path != "" { // it is zero after an approval

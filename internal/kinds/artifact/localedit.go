@@ -65,8 +65,8 @@ type Decision struct {
 	LocalEdit
 	Step Step
 	Why  string // with Hold, for people; Lacks takes its place
-	// IsMalformed is set if the edit is sent only so that the check holds it.
-	IsMalformed bool
+	// MayFailCheck is set for a malformed file, and for a deletion that such a file may replace.
+	MayFailCheck bool
 }
 
 // Unsent names a LocalEdit for the other nodes.

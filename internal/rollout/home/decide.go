@@ -52,6 +52,8 @@ type Edit struct {
 	NeedsNoJudge bool
 	// IsMalformed is set if the check will hold the edit once it is sent.
 	IsMalformed bool
+	// MayBeReplaced is set for a deletion beside a new file that the check refuses. Only the check decides whether the two belong together.
+	MayBeReplaced bool
 	// IsRepair is set if the other gateways lack the service of a file. They can lose nothing by it, and should not wait for a poll here.
 	IsRepair bool
 	// IsAsked is set if a command waits for the edit, and IsOverdue if it has for as long as a gateway takes to launch.
@@ -214,7 +216,7 @@ func (j judge) answerTo(e Edit) answer {
 
 // alone returns the step of an edit without regard to health and to the others.
 func (j judge) alone(e Edit) artifact.Decision {
-	d := artifact.Decision{LocalEdit: e.LocalEdit, IsMalformed: e.IsMalformed}
+	d := artifact.Decision{LocalEdit: e.LocalEdit}
 	answer := j.answerTo(e)
 	switch {
 	case e.IsHeld:
@@ -248,7 +250,7 @@ func (j judge) alone(e Edit) artifact.Decision {
 func (j judge) ofHeld(e Edit, a answer) artifact.Step {
 	isReplaced := slices.ContainsFunc(e.Successors, func(p manifest.Path) bool { return j.runs[p] != "" })
 	_, unitRuns := j.runs[e.Unit.Path]
-	hasPassed := e.Lacks != "" && len(e.Successors) == 0 // the gateway has loaded it, so only its needs keep it here
+	hasPassed := e.Lacks != "" && len(e.Successors) == 0 // it was about to leave, so only its needs keep it here
 
 	switch {
 	case e.IsSuperseded:
@@ -265,6 +267,8 @@ func (j judge) ofHeld(e Edit, a answer) artifact.Step {
 		return artifact.AwaitPoll
 	case isReplaced, a == loaded && (unitRuns || hasPassed):
 		return artifact.Send
+	case hasPassed && a != refused:
+		return artifact.SendToTry
 	}
 	return artifact.Hold
 }

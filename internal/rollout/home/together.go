@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -53,7 +54,8 @@ func keepTogether(edits []Edit, decisions []artifact.Decision) {
 	}
 
 	for i := range edits {
-		b.releaseWithSuccessor(i)
+		decisions[i].Step = b.finalStep(i)
+		decisions[i].MayFailCheck = b.mayFailCheck(i)
 	}
 }
 
@@ -100,8 +102,8 @@ func (b batch) keepWithNeeds(i int, user Edit) (hasChanged bool) {
 
 	for _, need := range user.Needs {
 		other := artifact.Hold
-		if needed, isListed := b.indexOf[need.With]; isListed && !b.edits[needed].IsMalformed {
-			other = b.decisions[needed].Step
+		if needed, isListed := b.indexOf[need.With]; isListed && !b.mayFailCheck(needed) {
+			other = b.finalStep(needed)
 		}
 
 		staysHere := !other.Sends() && !isWaiting(other)
@@ -119,19 +121,31 @@ func (b batch) keepWithNeeds(i int, user Edit) (hasChanged bool) {
 	return d.Step != before
 }
 
-// releaseWithSuccessor sends a held deletion with any successor that leaves, whatever its other successors do, and also if this gateway
-// has not run that one. No later round would link the two, and the other gateways would keep both versions.
-func (b batch) releaseWithSuccessor(deletion int) {
-	d := &b.decisions[deletion]
+// finalStep returns the step of an edit. A held deletion takes that of any successor that leaves, whatever its other successors do,
+// and also if this gateway has not run that one. No later round would link the two, and the other gateways would keep both versions.
+func (b batch) finalStep(i int) artifact.Step {
+	d := b.decisions[i]
 	staysHeld := d.Step == artifact.Hold || d.IsHeld && isWaiting(d.Step)
 	if !staysHeld {
-		return
+		return d.Step
 	}
 
-	for _, p := range b.edits[deletion].Successors {
-		successor, isListed := b.indexOf[p]
-		if isListed && b.decisions[successor].Step.Sends() && !b.edits[successor].IsMalformed {
-			d.Step = b.decisions[successor].Step
+	for _, successor := range b.wellFormedSuccessors(i) {
+		if step := b.decisions[successor].Step; step.Sends() {
+			return step
 		}
 	}
+	return d.Step
+}
+
+// mayFailCheck reports whether an edit may stay on this node although it is sent.
+func (b batch) mayFailCheck(i int) bool {
+	return b.edits[i].IsMalformed || b.edits[i].MayBeReplaced && len(b.wellFormedSuccessors(i)) == 0
+}
+
+func (b batch) wellFormedSuccessors(deletion int) []int {
+	return lists.Collect(b.edits[deletion].Successors, func(p manifest.Path) (int, bool) {
+		successor, isListed := b.indexOf[p]
+		return successor, isListed && !b.edits[successor].IsMalformed
+	})
 }

@@ -77,6 +77,24 @@ func TestALibraryStaysWithTheUserOfWhatItDrops(t *testing.T) {
 	})
 }
 
+func TestANeededDeletionCountsByWhatBecomesOfIt(t *testing.T) {
+	const send, try, hold = artifact.Send, artifact.SendToTry, artifact.Hold
+	removed, next := edit("shop-1.car", "1", "", ReturnTime), edit("shop-2.car", "", "2", ReturnTime)
+	config := needing(edit("config.car", "1", "2", ReturnTime), removed.Path)
+	doubtful, malformed, lacking := removed, next, held(config)
+	doubtful.MayBeReplaced, malformed.IsMalformed, lacking.Lacks = true, true, "audit"
+	running := said(nil, "config.car", "2", "shop-2.car", "2")
+	stop := func(f *Facts) { f.Gateway = Stopped }
+
+	check(t, map[string]decideCase{
+		"the check may keep it":     {serving(running, config, doubtful), steps(hold, send)},
+		"its successor is cut off":  {serving(running, config, replacedBy(doubtful, next.Path), malformed), steps(hold, send, send)},
+		"another file is cut off":   {serving(running, config, replacedBy(doubtful, next.Path), next), steps(send, send, send)},
+		"it follows its correction": {with(serving(said(nil), lacking, held(replacedBy(removed, next.Path)), next), stop), steps(try, try, try)},
+		"the gateway loads nothing": {serving(said(item("config.car", artifact.NeedsRestart)), lacking, removed), steps(try, send)},
+	})
+}
+
 func TestEachKindOfSuccessorWaitsForTheDeletion(t *testing.T) {
 	const poll = artifact.AwaitPoll
 	old := replacedBy(edit("shop.war", "1", "", time.Second), "shop")

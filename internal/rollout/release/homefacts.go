@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/internal/rollout/home"
 	"github.com/gatesync/gatesync/internal/rollout/serving"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
 )
 
 // This file finds what the content of a local edit, the log and the other nodes say about it.
@@ -56,12 +57,41 @@ func (g *Gate) describeEdits(ctx context.Context, edits []artifact.LocalEdit) []
 		return described
 	})
 
-	home.SetNeeds(all, g.needsAmong(edits, view))
+	g.mu.Lock()
+	notes := g.facts.Disk.Notes
+	g.mu.Unlock()
+	heldByCheck := notes.HeldByCheck()
+
+	markMayBeReplaced(all, heldByCheck, view.Manifest)
+	home.SetNeeds(all, g.needsAmong(edits, heldByCheck, view))
 	return all
 }
 
+// markMayBeReplaced sets home.Edit.MayBeReplaced.
+func markMayBeReplaced(edits []home.Edit, heldByCheck []manifest.Change, committed *manifest.Manifest) {
+	var missing, refused []deletions.File
+	for _, e := range edits {
+		switch {
+		case e.New.Absent():
+			missing = append(missing, deletions.File{Path: e.Path})
+		case e.IsMalformed && e.Old.Absent():
+			refused = append(refused, deletions.File{Path: e.Path})
+		}
+	}
+	for _, c := range heldByCheck {
+		if c.New.IsLeaf() && committed.Entry(c.Path).Absent() {
+			refused = append(refused, deletions.File{Path: c.Path})
+		}
+	}
+
+	related := deletions.Related(missing, refused)
+	for i, e := range edits {
+		edits[i].MayBeReplaced = related[e.Path] != ""
+	}
+}
+
 // needsAmong returns the needs of each path. What a rollout still tries defines nothing, because it may be taken back.
-func (g *Gate) needsAmong(edits []artifact.LocalEdit, view manifest.View) map[manifest.Path][]artifact.Need {
+func (g *Gate) needsAmong(edits []artifact.LocalEdit, heldByCheck []manifest.Change, view manifest.View) map[manifest.Path][]artifact.Need {
 	if g.cfg.Needs == nil {
 		return nil
 	}
@@ -76,10 +106,7 @@ func (g *Gate) needsAmong(edits []artifact.LocalEdit, view manifest.View) map[ma
 		}
 	}
 
-	g.mu.Lock()
-	notes := g.facts.Disk.Notes
-	g.mu.Unlock()
-	changes = append(changes, notes.HeldByCheck()...)
+	changes = append(changes, heldByCheck...)
 	if len(changes)+len(missed) < 2 {
 		return nil
 	}
