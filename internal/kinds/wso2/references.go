@@ -38,8 +38,9 @@ type references struct {
 // names has what a file defines, and what it needs from others.
 type names struct {
 	provides.Names
-	api       string // its name in the log, if it is an API
-	isDamaged bool   // it is no archive, or has not even a root element
+	api         string // its name in the log, if it is an API
+	application string // the name that all its versions share, if it is a CAR
+	isDamaged   bool   // it is no archive, or has not even a root element
 }
 
 // partFolders have the artifacts that others name.
@@ -222,7 +223,7 @@ func namesInCAR(content io.Reader, size int64) names {
 	if err != nil {
 		return names{isDamaged: true}
 	}
-	return names{Names: car.Names}
+	return names{Names: car.Names, application: car.Application}
 }
 
 func namesInDocument(document io.Reader) (all names) {

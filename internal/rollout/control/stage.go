@@ -53,12 +53,12 @@ func (s stage) fallingCopies(files []manifest.Path) takeback.Pending {
 	}
 
 	copies := takeback.Pending(lists.Filter(s.unproven.OnTrial(), takeback.InPlace))
-	needs := s.references.Needs(s.files, copies.TakeBack(s.files, "").Changes, nil)
+	linked := s.references.Linked(s.files, copies.TakeBack(s.files, "").Changes)
 	for known := 0; known < len(files); falling = s.copiesOf(files) {
 		known = len(files)
 		for _, file := range falling.Files(func(manifest.Committed) bool { return true }) {
-			for _, need := range lists.Filter(needs[file], func(n artifact.Need) bool { return n.With != "" }) {
-				files = lists.AppendNew(files, need.With)
+			for _, other := range linked[file] {
+				files = lists.AppendNew(files, other)
 			}
 		}
 	}

@@ -140,7 +140,9 @@ func (b batch) finalStep(i int) artifact.Step {
 
 // mayFailCheck reports whether an edit may stay on this node although it is sent.
 func (b batch) mayFailCheck(i int) bool {
-	return b.edits[i].IsMalformed || b.edits[i].MayBeReplaced && len(b.wellFormedSuccessors(i)) == 0
+	e := b.edits[i]
+	mayBeReplaced := e.MayBeReplaced || len(e.Successors) > 0
+	return e.IsMalformed || mayBeReplaced && len(b.wellFormedSuccessors(i)) == 0
 }
 
 func (b batch) wellFormedSuccessors(deletion int) []int {

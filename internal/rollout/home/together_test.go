@@ -88,7 +88,7 @@ func TestANeededDeletionCountsByWhatBecomesOfIt(t *testing.T) {
 
 	check(t, map[string]decideCase{
 		"the check may keep it":     {serving(running, config, doubtful), steps(hold, send)},
-		"its successor is cut off":  {serving(running, config, replacedBy(doubtful, next.Path), malformed), steps(hold, send, send)},
+		"its successor is cut off":  {serving(running, config, replacedBy(removed, next.Path), malformed), steps(hold, send, send)},
 		"another file is cut off":   {serving(running, config, replacedBy(doubtful, next.Path), next), steps(send, send, send)},
 		"it follows its correction": {with(serving(said(nil), lacking, held(replacedBy(removed, next.Path)), next), stop), steps(try, try, try)},
 		"the gateway loads nothing": {serving(said(item("config.car", artifact.NeedsRestart)), lacking, removed), steps(try, send)},
