@@ -110,12 +110,14 @@ func TestACARNeedsTheChangesOfThoseWhoUseWhatItDrops(t *testing.T) {
 		"the part moves": {
 			committed: both, changes: files{config: "", other: library, shop: plain}, want: []string{"config.car lacks audit without other.car"},
 		},
-		"the user's change is undone": {committed: both, changes: files{config: plain}, wasMissed: true, want: []string{"config.car lacks audit"}},
-		"the user is gone since":      {committed: files{config: library}, changes: files{config: plain}, wasMissed: true},
-		"the part stays":              {committed: both, changes: files{config: apim.Archive(audit, note), shop: plain}},
-		"its user does not change":    {committed: both, changes: files{config: plain, other: plain}},
-		"another file has it too":     {committed: files{config: library, other: library, shop: caller}, changes: files{config: "", shop: ""}},
-		"it is its own user":          {committed: files{shop: apim.Archive(audit, calls)}, changes: files{shop: "", other: plain}},
+		"the user's change is undone": {
+			committed: both, changes: files{config: plain}, wasMissed: true, want: []string{"config.car lacks audit"},
+		},
+		"the user is gone since":   {committed: files{config: library}, changes: files{config: plain}, wasMissed: true},
+		"the part stays":           {committed: both, changes: files{config: apim.Archive(audit, note), shop: plain}},
+		"its user does not change": {committed: both, changes: files{config: plain, other: plain}},
+		"another file has it too":  {committed: files{config: library, other: library, shop: caller}, changes: files{config: "", shop: ""}},
+		"it is its own user":       {committed: files{shop: apim.Archive(audit, calls)}, changes: files{shop: "", other: plain}},
 	} {
 		missed := map[manifest.Path]string{}
 		if test.wasMissed {

@@ -250,7 +250,8 @@ func (j judge) alone(e Edit) artifact.Decision {
 func (j judge) ofHeld(e Edit, a answer) artifact.Step {
 	isReplaced := slices.ContainsFunc(e.Successors, func(p manifest.Path) bool { return j.runs[p] != "" })
 	_, unitRuns := j.runs[e.Unit.Path]
-	hasPassed := e.Lacks != "" && len(e.Successors) == 0 // it was about to leave, so only its needs keep it here
+	awaitsSuccessor := len(e.Successors) > 0 || e.MayBeReplaced
+	hasPassed := e.Lacks != "" && !awaitsSuccessor // it was about to leave, so only its needs keep it here
 
 	switch {
 	case e.IsSuperseded:

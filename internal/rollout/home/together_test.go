@@ -54,6 +54,8 @@ func TestALibraryStaysWithTheUserOfWhatItDrops(t *testing.T) {
 	old := replacedBy(removed, next.Path)
 	lacking, malformed := held(removed), shop
 	lacking.Lacks, malformed.IsMalformed = "audit", true
+	besideCutOff := lacking
+	besideCutOff.MayBeReplaced = true
 
 	facts := func(shopIs artifact.State, edits ...Edit) Facts {
 		SetNeeds(edits, map[manifest.Path][]artifact.Need{old.Path: {{Name: "audit", With: shop.Path}}})
@@ -73,6 +75,7 @@ func TestALibraryStaysWithTheUserOfWhatItDrops(t *testing.T) {
 		"a removal stays":            {facts(artifact.Refused, held(shop), lacking), steps(hold, hold)},
 		"it leaves with its user":    {facts("", shop, lacking), steps(send, send)},
 		"also if the gateway stops":  {with(facts("", shop, lacking), stop), steps(try, try)},
+		"not beside a cut-off file":  {facts("", shop, besideCutOff), steps(send, hold)},
 		"not if it has another hold": {facts("", shop, held(removed)), steps(send, hold)},
 	})
 }
