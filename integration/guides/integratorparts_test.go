@@ -26,7 +26,7 @@ func (d dependentCARs) linked() dependentCARs {
 
 // refusedCaller has the gateway load the new library, which lacks the sequence that the other gateway's caller needs.
 func refusedCaller(g *guide) {
-	old := firstDependentCARs("orders")
+	old := firstDependentCARs("returns")
 	next := old.next()
 	next.caller.faulty = true
 	next.caller.pack(g)
