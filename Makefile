@@ -27,7 +27,7 @@ export WAITING ?= 4
 .PHONY: build packages image image-nginx demo docs screenshots proto tools actionlint-from-conda clean bench bench-release bench-smoke bench-nfs bench-apim
 .PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-apim test-integrator test-kubernetes cover
 .PHONY: replay twin fuzz soak soak-steps soak-sim soak-virtual soak-stories soak-properties soak-fuzz soak-churn soak-procs soak-tree
-.PHONY: check tidy fmt vet staticcheck golangci lint test-names actionlint proto-check vuln reproducible
+.PHONY: check update tidy fmt vet staticcheck golangci lint test-names actionlint proto-check vuln reproducible
 
 build: ## one static binary: bin/gatesync
 	go build -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/gatesync
@@ -168,7 +168,11 @@ bench-nfs: ## the figures of a shared mount, in a guest kernel; GATESYNC_LONG=1 
 check: VULN_DATABASE = optional
 check: tidy fmt vet staticcheck golangci lint test-names actionlint proto-check reproducible vuln ## all checks of the source
 
+update: ## updates all libraries, except those that tools/pins names
+	tools/pins update
+
 tidy:
+	tools/pins check
 	go mod tidy -diff
 	go -C tools mod tidy -diff
 

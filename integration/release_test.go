@@ -69,6 +69,7 @@ func releaseSource(t *testing.T, commit string) string {
 	archive := filepath.Join(dir, "src.tar")
 	mustBuild(t, "git", "-C", "..", "archive", "-o", archive, commit)
 	mustBuild(t, "tar", "-xf", archive, "-C", dir)
+	mustBuild(t, "../tools/pins", "set", dir)
 	return dir
 }
 

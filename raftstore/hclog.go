@@ -61,6 +61,8 @@ func routine(msg string, args []any) bool {
 			err, ok := arg.(error)
 			return ok && errors.As(err, new(dialError))
 		})
+	case "failed to take snapshot":
+		return has("error", raft.ErrNothingNewToSnapshot.Error())
 	case "failed to persist vote":
 		return has("error", errMayNotLead.Error())
 	case "failed to get previous log":

@@ -13,6 +13,7 @@ import (
 const ansibleFiles = `
 mkdir "$1/source"
 git archive 629600a3 | tar -xf - -C "$1/source"
+tools/pins set "$1/source"
 cd "$1"
 cp "$2" new.deb
 dpkg-deb --extract new.deb unpacked

@@ -16,6 +16,7 @@ cp "$2" "$1/new/"
 dpkg-deb --extract "$2" "$1/unpacked"
 PROGRAM=$1/unpacked/usr/bin/gatesync OUT=$1/new FORMATS=rpm dist/packages/build
 git archive "$3" | tar -xf - -C "$1/source"
+tools/pins set "$1/source"
 CGO_ENABLED=0 VERSION=$3 ARCHS=$(go env GOARCH) "$1/source/dist/packages/build"
 mv "$1/source/bin/packages" "$1/old"`
 
