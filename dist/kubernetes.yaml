@@ -78,7 +78,7 @@ spec:
       initContainers:
         # A new cluster begins with the files of the gateway's image. In an existing one they are replaced.
         - name: first-files
-          image: gatesync-nginx:1.7.0
+          image: gatesync-nginx:1.8.0-dev
           command:
             - sh
             - -ec
@@ -91,7 +91,7 @@ spec:
           volumeMounts:
             - {name: node, mountPath: /node}
         - name: gatesync
-          image: gatesync-nginx:1.7.0
+          image: gatesync-nginx:1.8.0-dev
           restartPolicy: Always # a sidecar starts before nginx, and stops after it
           # nginx's container cannot reach the daemon. It asks with a file for the end of a refused edit.
           command:
@@ -153,7 +153,7 @@ spec:
             - {name: secret, mountPath: /etc/gatesync, readOnly: true}
       containers:
         - name: nginx
-          image: gatesync-nginx:1.7.0
+          image: gatesync-nginx:1.8.0-dev
           ports:
             - {name: http, containerPort: 80}
           # An edit that the check has refused is still on this volume, and must not keep nginx from starting.

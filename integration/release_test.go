@@ -16,11 +16,11 @@ import (
 // newestFormat is the newest format of the log that the program under test understands.
 const newestFormat = machine.MaxFormat
 
-// The last release is the only earlier program that works with this one. testdata/releases has what the others stored.
+// The tests run the last release beside this program. testdata/releases has what the others stored.
 const (
-	lastRelease       = "1.6.0"
-	lastReleaseCommit = "629600a3ba680a646ff0b591cf214c98711ba6f8"
-	lastReleaseFormat = 10
+	lastRelease       = "1.7.0"
+	lastReleaseCommit = "b88d105ab4701a16ada5e52b562a4dfa1d84b3c4"
+	lastReleaseFormat = 11
 )
 
 // releasedProgram returns the program of the last release.

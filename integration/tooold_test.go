@@ -12,6 +12,10 @@ import (
 const (
 	tooOldRelease = "1.5.0"
 	tooOldCommit  = "8e728c14f2023595776014118c5302414034283b"
+
+	// The next release is the oldest that works with this program.
+	oldestRelease = "1.6.0"
+	oldestCommit  = "629600a3ba680a646ff0b591cf214c98711ba6f8"
 )
 
 const (
@@ -39,12 +43,12 @@ func (n *node) restartWith(program string) {
 	n.start()
 }
 
-// A node that is upgraded too early refuses the others, and says why. The upgrade then succeeds through the last release.
+// A node that is upgraded too early refuses the others, and says why. The upgrade then succeeds through the oldest release that works.
 //
 //test:large upgrades
 func TestOlderClusterUpgradesThroughTheLastRelease(t *testing.T) {
 	t.Parallel()
-	released := releasedProgram(t)
+	released := programOf(t, oldestRelease, oldestCommit)
 	c := olderCluster(t)
 	early, old := c.nodes[2], c.nodes[0]
 

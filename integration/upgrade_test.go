@@ -166,7 +166,7 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 		old.bin = ""
 		before, tree := dirSums(t, old.data), dirSums(t, filepath.Join(old.tree, "spread"))
 		a := old.ends(10 * time.Second)
-		if a.code != 1 || !strings.Contains(a.stderr, "is of format 12") || !strings.Contains(a.stderr, "install the version") {
+		if a.code != 1 || !strings.Contains(a.stderr, "is of format 13") || !strings.Contains(a.stderr, "install the version") {
 			t.Errorf("exit code %d: %s", a.code, a.stderr)
 		}
 		unchanged(t, old.data, before)
@@ -179,7 +179,7 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 		a := old.ends(20 * time.Second)
 		// The node is too old, and its data directory is older than the others know it. Which error
 		// comes first depends on which node connects first.
-		tooOld := strings.Contains(a.stderr, "log is of format 12") && strings.Contains(a.stderr, "install the version")
+		tooOld := strings.Contains(a.stderr, "log is of format 13") && strings.Contains(a.stderr, "install the version")
 		if past := strings.Contains(a.stderr, "from an older state"); a.code != 1 || !tooOld && !past {
 			t.Errorf("exit code %d: %s", a.code, a.stderr)
 		}
@@ -190,7 +190,7 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 		via := c.running()[0]
 		token, stranger := via.token(), c.add()
 		args := append([]string{via.addr, "--token", token}, c.joinFlags(stranger)...)
-		if a := stranger.ask("join", args...); a.code != 1 || !strings.Contains(a.stderr, "too old for this cluster, whose log is of format 12") {
+		if a := stranger.ask("join", args...); a.code != 1 || !strings.Contains(a.stderr, "too old for this cluster, whose log is of format 13") {
 			t.Errorf("exit code %d: %s", a.code, a.stderr)
 		}
 		if log, err := os.ReadFile(via.logFile()); err != nil || !strings.Contains(string(log), "msg=refused") || !strings.Contains(string(log), "too old") {
@@ -242,7 +242,7 @@ func sameLogs(t *testing.T, c *cluster) {
 			t.Errorf("%s: the new format begins with revision %d of %d to %d", n.name, begun, oldest, newest)
 		}
 		for rev, msg := range all {
-			if (rev >= begun) != (msg == "[format 12]") {
+			if (rev >= begun) != (msg == "[format 13]") {
 				t.Errorf("%s: revision %d says %q, the new format begins with %d", n.name, rev, msg, begun)
 			}
 		}

@@ -12,7 +12,7 @@
 name: gatesync # delete this line for docker-compose 1, which knows neither it nor --wait
 
 x-gateway: &gateway
-  image: gatesync-nginx:1.7.0
+  image: gatesync-nginx:1.8.0-dev
   restart: unless-stopped
   environment:
     # The same for all: one node of the list creates the cluster, and the others join it.

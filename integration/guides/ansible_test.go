@@ -9,10 +9,10 @@ import (
 	"github.com/gatesync/gatesync/internal/testbed/booted"
 )
 
-// ansibleFiles puts the package $2, the role as that package has it, an inventory and the package of 1.6.0 into the directory $1.
+// ansibleFiles puts the package $2, the role as that package has it, an inventory and the package of 1.7.0 into the directory $1.
 const ansibleFiles = `
 mkdir "$1/source"
-git archive 629600a3 | tar -xf - -C "$1/source"
+git archive b88d105a | tar -xf - -C "$1/source"
 tools/pins set "$1/source"
 cd "$1"
 cp "$2" new.deb
@@ -156,7 +156,7 @@ grep -Ff /shared/secrets /var/lib/gatesync/gatesync.yaml`)
 	p.Hosts[1].Must(t, "gatesync config set limit 1MB/s")
 	p.changes("together.yml -e @changed.yml --check --limit gw1,gw2", "gw2")
 
-	t.Log("a cluster of 1.6.0 is upgraded")
+	t.Log("a cluster of 1.7.0 is upgraded")
 	p.Must(t, `dpkg --purge gatesync; rm -r /var/lib/gatesync /var/cache/gatesync-ansible
 mv /etc/nginx /etc/former; cp -r /etc/former /etc/nginx; rm -rf /etc/nginx/.gatesync; dpkg -i /shared/old/*.deb`)
 	p.Must(t, "gatesync up --service gw1,gw2,gw3 --secret-file /shared/secret --gateway nginx --http 0.0.0.0:7947")

@@ -41,7 +41,7 @@ type lifeCycleStep struct{ name, script string }
 //test:large packages
 func TestPackageLifeCycle(t *testing.T) {
 	t.Parallel()
-	const release = "629600a3"
+	const release = "b88d105a"
 	needs(t, "rpm", "/usr/bin/rpm")
 	needs(t, "systemd", "/lib/systemd/systemd")
 	network := booted.Start(t, 2)

@@ -7,7 +7,7 @@ import (
 )
 
 // MaxFormat is the newest format that this build understands.
-const MaxFormat = 11
+const MaxFormat = 12
 
 // worded is the place where a later format may change what a commit says. No
 // format does that yet, and newest_next.go shows how one would.

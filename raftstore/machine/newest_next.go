@@ -7,7 +7,7 @@ import (
 )
 
 // MaxFormat is the newest format that this build understands.
-const MaxFormat = 12
+const MaxFormat = 13
 
 // This is the next version of gatesync, as far as its tests need one: it
 // understands one format more, in which the machine does something visible. A
@@ -16,11 +16,11 @@ const MaxFormat = 12
 // are then part of format.go.
 
 // messagesNameFormat makes each commit name the format under which it was applied.
-const messagesNameFormat feature = 12
+const messagesNameFormat feature = 13
 
 func (s *state) worded(c manifest.Commit) manifest.Commit {
 	if s.has(messagesNameFormat) {
-		c.Message += "[format 12]"
+		c.Message += "[format 13]"
 	}
 	return c
 }

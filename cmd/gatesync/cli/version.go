@@ -8,7 +8,7 @@ import (
 )
 
 // releaseNumber is the content of the file VERSION. It is a constant, so that a build needs neither git nor flags.
-const releaseNumber = "1.7.0"
+const releaseNumber = "1.8.0-dev"
 
 func (a *app) versionCmd() *cobra.Command {
 	cmd := &cobra.Command{
