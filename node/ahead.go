@@ -14,6 +14,9 @@ type recordsAhead map[string]*worktree.RecordsAhead
 // readAhead begins to read the records of all trees. The data directory must be locked.
 func readAhead(cfg config.Config, bootID string) recordsAhead {
 	a := recordsAhead{}
+	if datadir.Dir(cfg.DataDir).HasLostChanges() { // the records change before their trees open
+		return a
+	}
 	for _, t := range cfg.Trees {
 		a[t.Name] = worktree.ReadAhead(datadir.Dir(cfg.DataDir).Records(t.Name), bootID)
 	}

@@ -4,9 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/base/await"
-	"github.com/gatesync/gatesync/internal/base/pulse"
-	"github.com/gatesync/gatesync/internal/members/recommit"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -37,19 +34,4 @@ func (n *storage) treesRevision() (newest manifest.Revision) {
 		}
 	}
 	return newest
-}
-
-func (n *replication) recommit() recommit.Node {
-	return recommit.Node{
-		Dir: n.dir, Record: n.record, Log: n.log, LogRead: n.members.LogRead, Has: n.blobs.Has, Spread: n.carrier.Spread, Logger: n.logger,
-	}
-}
-
-// cleanUpAfterRecommit runs the cleanup, but not while it would take the content of lost changes for unused.
-func (n *replication) cleanUpAfterRecommit(ctx context.Context) error {
-	pulse.Idle(ctx)
-	if err := await.Poll(ctx, time.Second, func() bool { return !n.record.HasLostLog() }); err != nil {
-		return err
-	}
-	return n.cleanup().Run(ctx)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/members/recommit"
 	"github.com/gatesync/gatesync/internal/rollout/serving"
 	"github.com/gatesync/gatesync/internal/trees/content"
 	"github.com/gatesync/gatesync/internal/trees/locks"
@@ -35,6 +36,7 @@ type replication struct {
 	upkeep      *target.Upkeep // of the targets that this node pushes to
 	sshTargets  *api.SSHTargets
 	lockRuns    *locks.Runs
+	wayBack     *recommit.Node
 	restarter   *standby.Restarter            // nil on a visit and in a dry run
 	routes      atomic.Pointer[remote.Router] // nil until the router runs
 }
@@ -43,6 +45,7 @@ func (n *replication) open() {
 	n.deletions = &samedeletion.Watcher{Self: n.file.Node, Trees: n.trees, Peers: n.peers, Log: n.log, Dial: n.server, Logger: n.logger}
 	n.counted = newCountedLog(n.log)
 	n.carrier = n.newCarrier()
+	n.wayBack = n.newWayBack()
 	n.keeper = &content.Keeper{Log: n.log, Blobs: n.blobs.Store, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming,
 		Abandoned: n.carrier.Abandoned, Dropped: n.blobs.Dropped, Work: &n.work, Received: n.push.Received, Logger: n.logger}
 	n.push.UseObsolete(n.keeper.AwaitObsolete)
@@ -91,7 +94,7 @@ func (n *replication) start(s *stages) error {
 	s.run("settings", time.Second, n.reloadOnSignal)
 	s.run("lag", time.Second, func(ctx context.Context) error { return n.trees.Track(ctx, n.log) })
 	if !n.opts.DryRun {
-		s.runIn(pulse.Outside, "lost changes", time.Second, n.recommit().Run).flushes()
+		s.runIn(pulse.Outside, "lost changes", time.Second, n.wayBack.Run).flushes()
 	}
 	if err := n.startTrees(s); err != nil {
 		return err

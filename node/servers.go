@@ -50,12 +50,13 @@ func (n *servers) open() error {
 	n.lineage.Open(lineage.Node{
 		Settings: n.cfg, File: n.file, AtStart: n.began, Instance: n.instance, Visit: n.opts.Visit, Host: n.opts.Host, Record: n.record,
 		Log: n.log, Server: n.server, Instances: n.instances, Members: n.members, Book: n.book, Peers: n.peers, Outsiders: &n.otherClusters,
-		Life: n.life, Self: n.self, State: n.report.Hello, Has: n.blobs.Has, Complete: n.keeper.CompleteTo, Floor: n.treesRevision,
+		Life: n.life, Self: n.self, State: n.report.Hello, Has: n.blobs.Has, Complete: n.keeper.CompleteTo,
 		Passive: n.opts.passive, Repeatable: n.opts.repeatable, Logger: n.logger,
 	})
 	n.log.LeadNewCluster() // the guard has refused elections until now
 	n.report.AddPart(n.supervisors.AddStatus)
 	n.report.AddPart(n.addSetupStatus)
+	n.report.AddPart(n.addLostLogStatus)
 	n.registerCluster()
 	n.wireNotifier()
 	if err := n.openRouter(); err != nil || n.opts.Visit {

@@ -23,8 +23,7 @@ type upkeepFile struct {
 // withUpkeep runs a command that may change the node. It makes room on the disk meanwhile, and afterwards does what is due.
 // The upkeep also follows a command that has failed, because a node whose runs keep failing must not fill its disk.
 func (n *Node) withUpkeep(ctx context.Context, command func() error) error {
-	cleanup := n.cleanup()
-	stopMakingRoom := periodic.InBackground(ctx, func(ctx context.Context) { _ = cleanup.Run(ctx) }) // it never fails
+	stopMakingRoom := periodic.InBackground(ctx, func(ctx context.Context) { _ = n.cleanUpAfterRecommit(ctx) }) // it only ends with ctx
 	result := command()
 	stopMakingRoom()
 	n.announceResult(ctx)
@@ -74,6 +73,10 @@ func (n *Node) doUpkeep(ctx context.Context) {
 
 // cleanUpIfDue runs the cleanup and records that. The first run only records its time, so a single resync after an outage is not slowed.
 func (n *Node) cleanUpIfDue(ctx context.Context) error {
+	if n.dir.HasLostChanges() {
+		return nil
+	}
+
 	path := n.dir.Path("upkeep.json")
 	var last upkeepFile
 	if datadir.ReadJSON(path, &last) == nil {

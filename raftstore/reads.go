@@ -38,6 +38,7 @@ type machineReads interface {
 	Targets() []cluster.Target // each with its pusher
 	Shares(tree string) cluster.Shares
 	Authorities() machine.Authorities
+	Decisions() machine.Decisions
 	Freeze() *machine.Frozen // for a backup
 	Follows(id cluster.NodeID) bool
 	Incarnation() cluster.Incarnation // the first for a log without entries

@@ -80,17 +80,6 @@ func Abandoned(dir string) (why string, err error) {
 	return why, err
 }
 
-// WasContradicted reports whether the log in dir was abandoned because the leader has another one, and not because this
-// node's own disk was restored. Such a log may have commits that all other nodes have lost. No daemon may be using dir.
-func WasContradicted(dir string) (is bool, err error) {
-	err = readLog(dir, func(d *disk) error {
-		v, err := readValue[divergenceReason](d, divergedKey)
-		is = v != nil && v.Floor == nil
-		return err
-	})
-	return is, err
-}
-
 // WriteSuccessor writes the empty log that replaces the abandoned one in dir. It overwrites the
 // directory next, and changes nothing in dir.
 func WriteSuccessor(dir, next string) (err error) {

@@ -92,7 +92,7 @@ func (n *node) copyBlob(d manifest.Digest) bool {
 	if n.store.has(d) {
 		return true
 	}
-	for _, m := range n.machine.Members() {
+	for _, m := range n.peers() {
 		o := n.w.node(string(m.ID))
 		if text, ok := o.store.blobs[d]; ok && n.w.connected(n, o) && (n.w.faultsEnded || !n.w.chance(0.05)) {
 			n.store.put(text)

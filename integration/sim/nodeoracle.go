@@ -271,7 +271,8 @@ func (r *nodeOracle) checkDisplaced(n *node, s loop.Step, i *inode) {
 	if f, a := n.w.ledger.writeOf(i), n.saved.ancestors[s.Path]; f != nil && a.Entry.SameContent(i.entry()) {
 		f.since = min(f.since, a.Revision-1) // writing the same content again is no edit, so the log already had it
 	}
-	if !n.w.oracle.hasHeld(s.Path, i.entry()) && !n.hasConflict(i.entry().Digest) {
+	wasReplaced := n.w.oracle.hasHeld(s.Path, i.entry()) || slices.ContainsFunc(n.w.outdated[s.Path], i.entry().SameContent)
+	if !wasReplaced && !n.hasConflict(i.entry().Digest) {
 		n.w.fail("NoLoss: node %d takes %q away from %q and keeps it nowhere", n.index, i.text, s.Path)
 	}
 	if s.Op == loop.PutFile && manifest.DigestOf([]byte(n.store.blobs[s.New.Entry.Digest])) != s.New.Entry.Digest {

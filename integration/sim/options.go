@@ -55,6 +55,8 @@ type Options struct {
 	preset         string  // decides the order of files
 	clusterWins    float64 // share of nodes that give up their differences at each start
 
+	restoresMajority bool // the run is that of restoredmajority.go
+
 	configured func(*loop.Config) // is called with the settings of each new loop, unless nil
 
 	ReadOnly float64 // share of nodes whose trees accept no edits, at least for some time
@@ -79,7 +81,7 @@ type Options struct {
 }
 
 func (o Options) needsNewestFormat() bool {
-	return o.lockRuns > 0 || o.treeLinks > 0 || o.turns
+	return o.lockRuns > 0 || o.treeLinks > 0 || o.turns || o.restoresMajority
 }
 
 // DefaultOptions returns a run of moderate size, which takes some milliseconds of real time.

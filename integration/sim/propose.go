@@ -83,7 +83,7 @@ func (o *offer) replicate() {
 		o.flushed = true
 		o.receipt(n, n.store.id)
 	})
-	for _, m := range n.machine.Members() {
+	for _, m := range n.peers() {
 		peer := w.node(string(m.ID))
 		if peer == n {
 			continue

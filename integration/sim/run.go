@@ -17,6 +17,10 @@ const (
 
 // Run simulates one cluster and returns an error that names the first broken promise, or nil.
 func Run(opt Options) error {
+	if opt.restoresMajority {
+		return runRestoredMajority(opt)
+	}
+
 	w := newWorld(opt)
 	w.createCluster()
 	w.scheduleFaults()
@@ -66,7 +70,9 @@ func (w *world) createCluster() {
 		w.mountAll(w.nodes[:w.opt.Mounted])
 	}
 	w.append(record{voters: w.voters})
-	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "c-sim"}}})})
+	ca := authority("first")
+	identity := &pb.InitCluster{ClusterId: "c-sim", CaCertPem: ca.GetCertPem(), CaKeyPem: ca.GetKeyPem()}
+	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_InitCluster{InitCluster: identity}})})
 	for _, n := range w.nodes {
 		w.append(record{cmd: n.announcement()})
 	}

@@ -32,8 +32,9 @@ type world struct {
 	oracle      oracle
 	ledger      ledger
 	ignore      clusterRules
-	late        map[manifest.Digest]bool // what commands have written after they had lost their lock
-	texts       int                      // number of contents so far, which makes each new one unique
+	late        map[manifest.Digest]bool           // what commands have written after they had lost their lock
+	outdated    map[manifest.Path][]manifest.Entry // lost versions that later lost ones have replaced
+	texts       int                                // number of contents so far, which makes each new one unique
 	faultsEnded bool
 	fault       error
 
@@ -44,7 +45,7 @@ func newWorld(opt Options) *world {
 	return &world{
 		opt: opt, rng: rand.New(rand.NewPCG(opt.Seed, 42)), now: epoch,
 		cut: map[[2]int]bool{}, oracle: newOracle(), ledger: newLedger(),
-		late: map[manifest.Digest]bool{},
+		late: map[manifest.Digest]bool{}, outdated: map[manifest.Path][]manifest.Entry{},
 	}
 }
 

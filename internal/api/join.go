@@ -166,6 +166,7 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 		Incarnation: uint64(s.cfg.Log.Incarnation()),
 		ClusterId:   clusterID, CertPem: certPEM, CaPem: caPEM, ClockNs: s.cfg.Now().UnixNano(),
 		Members: s.knownMembers(), Follower: member.GetFollower(), Rules: s.cfg.Rules(), Name: member.GetName(), Predecessor: replaced,
+		FormerWasKept: !s.cfg.Log.Removed(cluster.NodeID(req.GetFormer().GetId())) || s.isFromLaterBackup(req.GetFormer()),
 	}
 	if s.cfg.RootAccess != nil {
 		res.RootAccess = s.cfg.RootAccess()
@@ -260,6 +261,10 @@ func (s *joinServer) fits(req *pb.JoinRequest, clusterID string) error {
 				"a tree's directory on the joining node belongs to cluster %s, this is cluster %s: choose another directory, or remove the .gatesync directory in it if that cluster does not use it any more", c, clusterID)
 		}
 	}
+	if isReturning := req.GetFormer() != nil && len(req.GetRootClusters()) > 0; isReturning && !s.isFromLaterBackup(req.GetFormer()) {
+		return nil // the members may have been restored to a state without its trees, which it brings back
+	}
+
 	known := trees.Names(s.cfg.Log, "")
 	extra := slices.DeleteFunc(slices.Clone(req.GetTrees()), func(name string) bool { return slices.Contains(known, name) })
 	if len(extra) == 0 {

@@ -23,11 +23,8 @@ func (s *joinServer) undoesRemoval(ctx context.Context, req *pb.JoinRequest) boo
 	}
 
 	// restore-cluster removes all members of the backup, and wants them back.
-	restoredSince := slices.ContainsFunc(log.Starts(), func(start *pb.IncarnationStart) bool {
-		return start.GetCause() == pb.IncarnationStart_BACKUP && start.GetIncarnation() > former.GetIncarnation()
-	})
 	causeUnknown := len(log.Starts()) == 0 && cluster.Incarnation(former.GetIncarnation()) != s.cfg.Log.Incarnation()
-	if restoredSince || causeUnknown {
+	if s.isFromLaterBackup(former) || causeUnknown {
 		return false
 	}
 
@@ -36,4 +33,11 @@ func (s *joinServer) undoesRemoval(ctx context.Context, req *pb.JoinRequest) boo
 	byRenewedFile := strings.HasPrefix(req.GetTokenId(), fileTokenMark(clusterID, log.Secrets().GetRevocations()))
 	byDaemon := pair.IsUnattended(ctx) || former.GetUsable()
 	return byDaemon && (bySecret || byRenewedFile)
+}
+
+// isFromLaterBackup reports whether restore-cluster has made this cluster since the time of a joiner's former node.
+func (s *joinServer) isFromLaterBackup(former *pb.FormerNode) bool {
+	return slices.ContainsFunc(s.cfg.Log.Starts(), func(start *pb.IncarnationStart) bool {
+		return start.GetCause() == pb.IncarnationStart_BACKUP && start.GetIncarnation() > former.GetIncarnation()
+	})
 }

@@ -14,6 +14,8 @@
 //	spare         room on the disk for writing node.json when the disk is full
 //	raft/         the log
 //	raft.diverged the last log that was not the cluster's; nothing reads it
+//	lost-logs/    the states of given-up logs, until all that only they have is back (LostLog)
+//	lost-files/   the files of those that have not come back, if the node lacks their tree
 //	blobs/        the content
 //	trees/        one file of records for each tree
 //	tls/          key and certificates

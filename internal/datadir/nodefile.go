@@ -32,7 +32,7 @@ type NodeFile struct {
 	// the first one. YieldTo is another one in which the node rejoins at its next start.
 	Incarnation cluster.Incarnation `json:"incarnation,omitempty"`
 	YieldTo     cluster.Incarnation `json:"yield_to,omitempty"`
-	// KeepTrees is set if the records of the trees stay valid when the next start replaces the log.
+	// KeepTrees is set if no operator has chosen the files of YieldTo, so that the node keeps its records and its changes.
 	KeepTrees bool `json:"keep_trees,omitempty"`
 	// Overruled is a pair's takeover that this node has left for the former incarnation, and never follows again.
 	Overruled cluster.Incarnation `json:"overruled,omitempty"`
@@ -50,7 +50,7 @@ type NodeFile struct {
 	Store string `json:"store,omitempty"`
 	// Rebuilding says why the node abandoned its state, until it has rebuilt it from the cluster.
 	Rebuilding string `json:"rebuilding,omitempty"`
-	// HasLostLog is set until the changes that only the abandoned log has are committed again.
+	// HasLostLog is only read. 1.7.0 sets it until the changes that only its abandoned log has are committed again.
 	HasLostLog bool `json:"has_lost_log,omitempty"`
 	// AbandonedLast is the highest index of any abandoned log. The other members remember it, and
 	// would take a shorter log for an old copy of the data directory.
@@ -162,7 +162,6 @@ func (f *NodeFile) CurrentIncarnation() cluster.Incarnation {
 // ContinueInto moves this node to the next incarnation. Its roots and records stay valid.
 func (f *NodeFile) ContinueInto(to cluster.Incarnation) {
 	f.Incarnation, f.FollowerAt = to, 0
-	f.HasLostLog = false // an operator may have chosen the files of that incarnation
 	for i := range f.Trees {
 		if t := &f.Trees[i]; !t.New {
 			t.KeepFrom = cmp.Or(t.KeepFrom, t.Generation)

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
@@ -57,30 +58,14 @@ func (r *Record) SaveStore(id string) error {
 	})
 }
 
-// Yield saves that this node gives up its log and rejoins in another incarnation.
+// Yield saves that this node gives up its log and its changes, and rejoins in an incarnation that an operator has begun.
 func (r *Record) Yield(to cluster.Incarnation) error {
-	return r.change(func(f *NodeFile) { f.yield(to) })
+	return r.change(func(f *NodeFile) { f.YieldTo, f.KeepTrees = to, false })
 }
 
-// YieldWithLostLog is Yield for a node that will commit the changes again that only its present log has.
-func (r *Record) YieldWithLostLog(to cluster.Incarnation) error {
-	return r.change(func(f *NodeFile) {
-		f.yield(to)
-		f.HasLostLog = true
-	})
-}
-
-// Follow is Yield for an incarnation that has all revisions of this node, whose edits therefore stay valid.
+// Follow saves that this node gives up its log for another incarnation, and brings back what only that log has.
 func (r *Record) Follow(to cluster.Incarnation) error {
-	return r.change(func(f *NodeFile) {
-		f.yield(to)
-		f.KeepTrees = true
-	})
-}
-
-func (f *NodeFile) yield(to cluster.Incarnation) {
-	f.YieldTo = to
-	f.KeepTrees, f.HasLostLog = false, false
+	return r.change(func(f *NodeFile) { f.YieldTo, f.KeepTrees = to, true })
 }
 
 // Rebuilding returns why the node abandoned its state, and "" once it has rebuilt it.
@@ -95,17 +80,41 @@ func (r *Record) EndRebuild() error {
 	return r.change(func(f *NodeFile) { f.Rebuilding = "" })
 }
 
-// HasLostLog returns NodeFile.HasLostLog.
-func (r *Record) HasLostLog() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.file.HasLostLog
+// KeepRecords saves that the records of a tree, which are of an earlier generation, stay valid. The tree must be closed.
+func (r *Record) KeepRecords(name string, generation uint64) error {
+	return r.change(func(f *NodeFile) {
+		if t, ok := f.Tree(name); ok && !t.New && generation < cmp.Or(t.KeepFrom, t.Generation) {
+			t.KeepFrom = generation
+		}
+	})
 }
 
-// ForgetLostLog saves that the abandoned log has nothing more to commit.
-func (r *Record) ForgetLostLog() error {
-	return r.change(func(f *NodeFile) { f.HasLostLog = false })
+// ForgetTree voids the records that a tree has of a generation. The tree must be closed.
+func (r *Record) ForgetTree(name string, generation uint64) error {
+	t, ok := r.Tree(name)
+	dropsThemItself := generation < cmp.Or(t.KeepFrom, t.Generation)
+	if !ok || dropsThemItself {
+		return nil
+	}
+
+	if err := r.dir.forgetTree(&t); err != nil {
+		return err
+	}
+	return r.SaveTree(t)
 }
+
+// ForgetAgreement voids the records of all trees, which must be closed.
+func (r *Record) ForgetAgreement() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := r.dir.forgetAgreement(&r.file); err != nil {
+		return err
+	}
+	return r.dir.WriteNode(r.file)
+}
+
+// HasLostChanges is Dir.HasLostChanges. No tree may be opened while it is true.
+func (r *Record) HasLostChanges() bool { return r.dir.HasLostChanges() }
 
 func (r *Record) change(with func(*NodeFile)) error {
 	r.mu.Lock()

@@ -20,6 +20,9 @@ func (d Dir) Begin(logger *slog.Logger) (f NodeFile, is transport.Instance, err 
 	if f, err = d.ReadNode(); err != nil {
 		return f, is, err
 	}
+	if err := d.adoptLostLog(&f); err != nil {
+		return f, is, err
+	}
 	if f.YieldTo != 0 {
 		if err := d.setAside(&f, logger); err != nil {
 			return f, is, fmt.Errorf("give up the log of incarnation %s: %w", f.CurrentIncarnation(), err)
@@ -77,63 +80,58 @@ func (d Dir) LostIdentity(files transport.Files) error {
 	return nil
 }
 
-// setAside prepares a node to rejoin after the cluster was recovered without it. It renames
-// the log and keeps the blobs. The cluster has to agree on the trees again.
+// setAside prepares a node to rejoin in another incarnation. It renames the log and keeps the blobs. It may be repeated after a crash.
 func (d Dir) setAside(f *NodeFile, logger *slog.Logger) error {
-	what := "the cluster was recovered without this node"
-	if f.YieldTo < f.CurrentIncarnation() {
-		what, f.Overruled = "the majority has overruled this node's incarnation", f.Incarnation
-		errs := []error{d.forgetCommitted()}
-		for _, t := range f.Trees { // a tree drops only the records of a lower generation by itself
-			errs = append(errs, worktree.ForgetAgreement(d.Records(t.Name)))
-		}
-		if err := errors.Join(errs...); err != nil {
-			return err
-		}
+	to, keepsTrees := f.YieldTo, f.KeepTrees
+	if to < f.CurrentIncarnation() {
+		f.Overruled = f.Incarnation
 	}
-	aside, err := d.archiveLog(f)
-	if err != nil {
+
+	giveUp := d.giveUpForRecovery
+	if keepsTrees {
+		giveUp = d.keepLostChanges
+	}
+	if err := giveUp(f); err != nil {
 		return err
 	}
-	if f.KeepTrees {
-		logger.Info("another node has taken the vote over, so this node follows its log", "incarnation", f.YieldTo.String(), "old_log", aside)
-		f.ContinueInto(f.YieldTo)
-		f.HasLog, f.YieldTo, f.KeepTrees = false, 0, false
-		return d.WriteNode(*f)
+	if err := errors.Join(d.forgetCommitted(), d.WriteNode(*f)); err != nil {
+		return err
 	}
-	fate := "become saved copies (`gatesync conflicts`)"
-	if f.HasLostLog {
-		fate = "are committed again, or " + fate
+	if err := MoveAside(d.Raft(), d.OldRaft(to)); err != nil {
+		return err
 	}
-	logger.Warn(what+": it archives its old log and rejoins as a non-voter; "+
-		"files that only this node has "+fate,
-		"incarnation", f.YieldTo.String(), "old_log", aside)
-	f.Incarnation, f.YieldTo = f.YieldTo, 0
-	f.HasLog, f.Joiner, f.Adopt, f.FollowerAt = false, true, false, 0
-	for i := range f.Trees {
-		t := &f.Trees[i]
-		t.New, t.Made, t.Returned, t.KeepFrom = true, false, true, 0
+
+	if keepsTrees {
+		logger.Warn("this node follows another node's log; changes that only its own had are committed again, "+
+			"or become saved copies (`gatesync conflicts`)", "incarnation", to.String(), "old_log", d.OldRaft(to))
+		f.ContinueInto(to)
+	} else {
+		logger.Warn("the cluster was recovered without this node: it archives its old log and rejoins as a non-voter; "+
+			"files that only this node has become saved copies (`gatesync conflicts`)", "incarnation", to.String(), "old_log", d.OldRaft(to))
+		f.Incarnation, f.Joiner, f.Adopt, f.FollowerAt = to, true, false, 0
 	}
+	f.HasLog, f.YieldTo, f.KeepTrees = false, 0, false
 	return d.WriteNode(*f)
 }
 
-// archiveLog moves the log of a node that yields out of the way, and returns its place. It may be repeated after a crash.
-func (d Dir) archiveLog(f *NodeFile) (string, error) {
-	aside := d.OldRaft(f.YieldTo)
-	if f.HasLostLog {
-		aside = d.DivergedRaft()
+// giveUpForRecovery keeps of the log only whom it has kept out, because an operator has chosen the files.
+// The cluster has to agree on the trees again. The caller saves f.
+func (d Dir) giveUpForRecovery(f *NodeFile) error {
+	if err := d.keepLostLog(d.Raft(), f.Cluster, onlyAccess); err != nil && !errors.Is(err, ErrUnreadableLog) {
+		return err
 	}
 
-	hasLog := raftstore.Exists(d.Raft())
-	if f.HasLostLog && hasLog {
-		if err := os.RemoveAll(aside); err != nil {
-			return "", err
+	for i := range f.Trees {
+		t := &f.Trees[i]
+		t.New, t.Made, t.Returned, t.KeepFrom = true, false, true, 0
+		if f.YieldTo >= f.CurrentIncarnation() {
+			continue // a tree drops the records of a lower generation by itself
+		}
+		if err := worktree.ForgetAgreement(d.Records(t.Name)); err != nil {
+			return err
 		}
 	}
-	if !f.HasLog && !hasLog {
-		return aside, nil
-	}
-	return aside, MoveAside(d.Raft(), aside)
+	return nil
 }
 
 // MoveAside renames a directory, under the first free name.

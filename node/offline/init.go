@@ -42,7 +42,8 @@ type Made struct {
 	// NewCA is set if a restored cluster has got a new CA, because that of the backup had expired.
 	NewCA bool `json:"new_ca,omitempty"`
 
-	wasOutside bool // see datadir.NodeFile.WasOutside
+	wasOutside bool               // see datadir.NodeFile.WasOutside
+	lostTrees  []datadir.TreeFile // those of the former node that the cluster lacks
 }
 
 // Init makes a new cluster with its first node in cfg.DataDir. It writes node.json last. So

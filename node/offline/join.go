@@ -141,9 +141,7 @@ func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made,
 	if o.Again {
 		old, _ := d.ReadNode() // if it is damaged, `gatesync doctor` asks for the role
 		cfg.GatewayRole = old.GatewayRole
-		wasRemoved := made.Replaced == "" && uint64(old.CurrentIncarnation()) == res.GetIncarnation()
-		made.wasOutside = wasRemoved && !o.Adopt && !isBroken(d, cfg)
-		if err := d.Retire(o.now()); err != nil {
+		if err := retireFormer(d, cfg, old, res, &made, o); err != nil {
 			return made, err
 		}
 	} else {
@@ -258,6 +256,7 @@ func completeJoin(d datadir.Dir, cfg config.Config, res *pb.JoinResponse, j data
 	for _, t := range res.GetTrees() {
 		file.Trees = append(file.Trees, datadir.TreeFile{Name: t.GetName(), ID: t.GetId(), Generation: t.GetGeneration()})
 	}
+	file.Trees = append(file.Trees, made.lostTrees...)
 	file.WasOutside = made.wasOutside
 	if !o.Again {
 		file.FirstCA = ca

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
@@ -49,6 +50,27 @@ func describeFormer(req *pb.JoinRequest, d datadir.Dir, o JoinOptions) {
 	if o.Unattended {
 		req.RootClusters = append(req.RootClusters, old.Cluster)
 	}
+}
+
+// retireFormer moves the former node of a data directory away, and notes in made what the new one takes over.
+// The new node brings back what only the former's log has, as after any other restore of a majority.
+func retireFormer(d datadir.Dir, cfg config.Config, old datadir.NodeFile, res *pb.JoinResponse, made *Made, o JoinOptions) error {
+	wasKept := res.GetFormerWasKept() || made.Replaced != ""
+	isSameIncarnation := uint64(old.CurrentIncarnation()) == res.GetIncarnation()
+	wasOutside := isSameIncarnation && made.Replaced == "" && (old.Left || !wasKept)
+	made.wasOutside = wasOutside && !o.Adopt && !isBroken(d, cfg)
+
+	if !wasKept { // what a removed node has committed on its own is not the cluster's
+		return d.Retire(o.now())
+	}
+
+	if err := d.KeepLostLog(res.GetClusterId()); err != nil && !errors.Is(err, datadir.ErrUnreadableLog) {
+		return err
+	}
+	if d.HasLostChanges() {
+		made.lostTrees = lists.Filter(old.Trees, func(t datadir.TreeFile) bool { return lists.Named(res.GetTrees(), t.Name) == nil })
+	}
+	return d.Retire(o.now())
 }
 
 // isBroken reports whether the node of a locked data directory cannot start. Its removal is then a step of its repair,

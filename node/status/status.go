@@ -50,6 +50,10 @@ type Status struct {
 	Restart *RestartStatus `json:"restart,omitempty"`
 	// Diverged is set while this node's state is not the cluster's.
 	Diverged *Divergence `json:"diverged,omitempty"`
+	// LostLogTrouble says why the node cannot bring back all that only a log had which it has given up.
+	LostLogTrouble string `json:"lost_log_trouble,omitempty"`
+	// LostFiles is the directory with the files of such a log that have not come back, for the trees that the node lacks.
+	LostFiles string `json:"lost_files,omitempty"`
 	// Stuck names the background tasks of the daemon that are stuck.
 	Stuck    []string        `json:"stuck,omitempty"`
 	Members  []MemberStatus  `json:"members"`

@@ -19,8 +19,8 @@ const forgettingFormat feature = UnattendedFormat
 // also signs certificates for machines that never were members.
 const maxForgotten = 256
 
-// maxForgottenKeys bounds the forgotten members that a cluster with its own CA remembers.
-const maxForgottenKeys = 1024
+// MaxForgottenKeys bounds the forgotten members that a cluster with its own CA remembers.
+const MaxForgottenKeys = 1024
 
 // forgetMember deletes a member without a vote. A node that is no member is no error, because a
 // command may be repeated.
@@ -50,7 +50,7 @@ func (s *state) rememberKey(m *pb.Member) {
 		return
 	}
 	kept := append(slices.Clone(s.forgotten), &pb.Member{Id: m.GetId(), Name: m.GetName(), Key: m.GetKey()})
-	s.forgotten = kept[max(0, len(kept)-maxForgottenKeys):]
+	s.forgotten = kept[max(0, len(kept)-MaxForgottenKeys):]
 }
 
 // Forgotten lists the forgotten members that the log remembers, the oldest first.

@@ -105,7 +105,7 @@ func TestTheLatestForgottenMembersMayReturnWithTheirKeys(t *testing.T) {
 		t.Error("a node that an earlier format has forgotten is refused, although no retired disk is known")
 	}
 
-	for i := range maxForgottenKeys + 1 {
+	for i := range MaxForgottenKeys + 1 {
 		mustDo(t, m, withKey(fmt.Sprint("n-new", i), "own"))
 		mustDo(t, m, forgetting(fmt.Sprint("n-new", i)))
 	}

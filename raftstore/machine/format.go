@@ -64,6 +64,9 @@ const bystandersFormat feature = 11
 // replacesFormat is the format from which a file cannot replace one that another revision has deleted.
 const replacesFormat feature = 11
 
+// DecisionsFormat is the format from which the state records what a comparison with a restored log needs: see DecisionTimes.
+const DecisionsFormat = 12
+
 // feature is a change of the machine's behaviour. Its value is the number of the
 // format that introduces it.
 type feature uint32

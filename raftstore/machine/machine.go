@@ -47,6 +47,7 @@ type state struct {
 	rules       *pb.ClusterRules
 	ruleChanges []*pb.RuleChange
 	locks       []*pb.Lock // by name; replaced as a whole
+	decided     DecisionTimes
 }
 
 func newState() state {
@@ -59,6 +60,7 @@ func newState() state {
 		sessions: make(map[string]*session),
 		targets:  targets{byName: make(map[string]*pb.SnapshotTarget)},
 		below:    1,
+		decided:  DecisionTimes{},
 
 		incarnation: cluster.FirstIncarnation,
 	}
@@ -124,7 +126,7 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 	case *pb.Command_SetFormat:
 		return m.setFormat(do.SetFormat)
 	case *pb.Command_PutAuthority:
-		return m.putAuthority(do.PutAuthority)
+		return m.noteDecision(AuthoritySubject, cmd, m.putAuthority(do.PutAuthority))
 	case *pb.Command_UseAuthority:
 		return m.useAuthority(do.UseAuthority)
 	case *pb.Command_DropAuthority:
@@ -136,9 +138,9 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 	case *pb.Command_PutSteward:
 		return m.putSteward(do.PutSteward)
 	case *pb.Command_PutTarget:
-		return m.putTarget(do.PutTarget)
+		return m.noteDecision(TargetSubject(do.PutTarget.GetName()), cmd, m.putTarget(do.PutTarget))
 	case *pb.Command_RemoveTarget:
-		return m.removeTarget(do.RemoveTarget)
+		return m.noteDecision(TargetSubject(do.RemoveTarget.GetName()), cmd, m.removeTarget(do.RemoveTarget))
 	case *pb.Command_AssignTarget:
 		return m.assignTarget(do.AssignTarget)
 	case *pb.Command_SteerRollout:
@@ -147,6 +149,8 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 		return m.putRules(do.PutRules, cmd.GetTimeNs())
 	case *pb.Command_PutLock:
 		return m.putLock(do.PutLock)
+	case *pb.Command_Remember:
+		return m.rememberLost(do.Remember)
 	case *pb.Command_Noop:
 		return accepted()
 	}

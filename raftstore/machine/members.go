@@ -178,7 +178,7 @@ func (s *state) removeMember(r *pb.RemoveMember) *pb.Outcome {
 	s.dropMember(id)
 	s.removed[id] = true
 	if s.has(revocationFormat) {
-		s.tokens = make(map[string]*token) // the removed node may have kept one
+		s.endTokens() // the removed node may have kept one
 	}
 	if r.GetUntrusted() && s.has(secretsFormat) {
 		return s.revokeSecrets()

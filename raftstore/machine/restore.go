@@ -106,6 +106,9 @@ func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 	r.incarnation = max(cluster.Incarnation(h.GetIncarnation()), cluster.FirstIncarnation)
 	r.voters = slices.Compact(slices.Sorted(slices.Values(h.GetVoters())))
 	r.removed = lists.Set(h.GetRemoved())
+	for _, t := range h.GetDecisionTimes() {
+		r.noteTime(t.GetSubject(), t.GetTimeNs())
+	}
 	return nil
 }
 

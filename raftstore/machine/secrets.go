@@ -91,7 +91,8 @@ func (s *state) revokeSecrets() *pb.Outcome {
 	for _, old := range s.secrets.GetSecrets() {
 		next.Secrets = append(next.Secrets, &pb.StoredSecret{JoinKey: old.GetJoinKey(), SetNs: old.GetSetNs()})
 	}
-	s.secrets, s.tokens = next, make(map[string]*token)
+	s.secrets = next
+	s.endTokens()
 	return accepted()
 }
 

@@ -25,6 +25,7 @@ func (m *Machine) Freeze() *Frozen {
 	f.members = maps.Clone(m.members)
 	f.removed = maps.Clone(m.removed)
 	f.targets = m.targets.clone()
+	f.decided = maps.Clone(m.decided)
 	f.trees = make(map[string]*tree, len(m.trees))
 	for name, t := range m.trees {
 		f.trees[name] = new(*t)
@@ -90,7 +91,7 @@ func (f *Frozen) header() *pb.SnapshotHeader {
 		Format: f.format, AlsoTrusted: f.also, Revision: uint64(f.revision), Cluster: f.identity, Voters: f.voters,
 		HistoryBelow: uint64(f.below), Incarnation: uint64(f.incarnation), Removed: slices.Sorted(maps.Keys(f.removed)),
 		TargetEpochs: f.targets.epochs, Secrets: f.secrets, Forgotten: f.forgotten, Rules: f.rules, RuleChanges: f.ruleChanges,
-		Locks: f.locks, Starts: f.starts,
+		Locks: f.locks, Starts: f.starts, DecisionTimes: f.decided.list(),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -37,17 +38,21 @@ type Token struct {
 	UsedBy  []string // ids of the nodes that have joined with it
 }
 
+// IsOpen reports whether the token lets a node in at a time.
+func (t Token) IsOpen(now int64) bool { return t.Expires > now && len(t.UsedBy) < t.Uses }
+
 // Tokens lists the tokens that still let a node in at a time, by id.
 func (m *Machine) Tokens(now int64) (open []Token) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(m.tokens)) {
-		t := m.tokens[id]
-		if t.put.GetExpiresNs() > now && len(t.usedBy) < int(t.put.GetUses()) {
-			open = append(open, Token{ID: id, Expires: t.put.GetExpiresNs(), Uses: int(t.put.GetUses()), UsedBy: slices.Clone(t.usedBy)})
-		}
-	}
-	return open
+	return lists.Filter(m.allTokens(), func(t Token) bool { return t.IsOpen(now) })
+}
+
+func (s *state) allTokens() []Token {
+	return lists.Map(slices.Sorted(maps.Keys(s.tokens)), func(id string) Token {
+		t := s.tokens[id]
+		return Token{ID: id, Expires: t.put.GetExpiresNs(), Uses: int(t.put.GetUses()), UsedBy: slices.Clone(t.usedBy)}
+	})
 }
 
 // revokeToken voids a token. A token that is not known any more is no error,
@@ -56,8 +61,22 @@ func (s *state) revokeToken(r *pb.RevokeToken) *pb.Outcome {
 	if !s.has(revocationFormat) {
 		return refuse(CodeFormat, "the log's format is too old to revoke a token: upgrade the members that `gatesync status` names")
 	}
-	delete(s.tokens, r.GetId())
+	s.endToken(r.GetId())
 	return accepted()
+}
+
+// endToken deletes a token, and records that it has ended.
+func (s *state) endToken(id string) {
+	if t, ok := s.tokens[id]; ok {
+		s.noteTime(TokenSubject(id), t.put.GetExpiresNs())
+		delete(s.tokens, id)
+	}
+}
+
+func (s *state) endTokens() {
+	for _, id := range slices.Sorted(maps.Keys(s.tokens)) {
+		s.endToken(id)
+	}
 }
 
 func validToken(p *pb.PutToken) bool {

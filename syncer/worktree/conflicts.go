@@ -105,6 +105,8 @@ func (t *Tree) WhyUnusable(c Conflict, committed *manifest.Manifest) string {
 	switch lost, _ := t.Root().State(); {
 	case t.cfg.Edits != manifest.EditsOffered:
 		return "the tree takes no edits on that node (write: never)"
+	case c.Lost.HasContent() && c.Lost.Size > 0 && !t.cfg.Blobs.Has(c.Lost.Digest):
+		return "that node lacks its content"
 	case lost != "":
 		return "the tree's directory cannot be used on that node"
 	case committed != nil && liesBelowFile(c.Path, committed):

@@ -6,7 +6,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/manifest"
 )
 
 // meeting is the latest comparison with one node.
@@ -91,18 +90,12 @@ func (f facts) yieldsTo(m *meeting) bool {
 	return goesOn && (m.ours.Confirmed || !mayLearnMore)
 }
 
-// keepsEdits reports whether this node is only behind the winner, which has all revisions that its trees may have.
-func (m *meeting) keepsEdits(trees manifest.Revision) bool {
-	ours, theirs := &m.ours, &m.theirs
-	return compare(ours, theirs) == extension && trees <= ours.Last.Revision && !recovered(theirs, ours)
-}
-
-// hasLostLog reports whether this node may have acknowledged changes that the winner lacks, and that no operator has given up.
-// Only an only voter commits without another node. A log of an earlier release does not record an operator's decision.
-func (m *meeting) hasLostLog() bool {
+// isOperatorsChoice reports whether an operator has chosen the winner's files. A log of an earlier release does not record that,
+// so it counts as chosen.
+func (m *meeting) isOperatorsChoice() bool {
 	ours, theirs := &m.ours, &m.theirs
 	_, isRecorded := ours.branch(&theirs.summary)
-	return ours.onlyVoter() == ours.Node && isRecorded && !recovered(theirs, ours)
+	return !isRecorded || recovered(theirs, ours)
 }
 
 // missedGrowth reports whether a gateway that this node does not know serves newer files. A member's heartbeats would say so.

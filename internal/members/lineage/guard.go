@@ -61,7 +61,6 @@ type Node struct {
 	State      func(context.Context) *pb.NodeState
 	Has        func(manifest.Digest) bool
 	Complete   func() manifest.Revision // all content up to this revision is stored
-	Floor      func() manifest.Revision // the newest revision that a tree had at the start
 	Logger     *slog.Logger
 }
 

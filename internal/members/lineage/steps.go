@@ -29,7 +29,7 @@ func (g *Guard) take(ctx context.Context, s step, f facts, lasting bool) error {
 		return &halt.YieldError{To: m.theirs.Incarnation, Addr: cmp.Or(m.theirs.Address, string(m.theirs.Node))}
 	case s.action == rebuild:
 		n.Log.Silence()
-		return &restoredError{meeting: *m, keepsEdits: g.keepsEdits(m)}
+		return &restoredError{meeting: *m}
 	case s.action == dispute && lasting:
 		n.Life.Doubt(m.theirs.Node, &conflictError{*m})
 		n.Outsiders.Met(m.theirs.Node, m.theirs.Address, m.theirs.Incarnation)
@@ -53,18 +53,10 @@ func (g *Guard) take(ctx context.Context, s step, f facts, lasting bool) error {
 
 // recordYield saves that the next start gives the log up for the winner's incarnation.
 func (g *Guard) recordYield(m *meeting) error {
-	record, to := g.node.Record, m.theirs.Incarnation
-	switch {
-	case g.keepsEdits(m):
-		return record.Follow(to)
-	case m.hasLostLog():
-		return record.YieldWithLostLog(to)
+	if m.isOperatorsChoice() {
+		return g.node.Record.Yield(m.theirs.Incarnation)
 	}
-	return record.Yield(to)
-}
-
-func (g *Guard) keepsEdits(m *meeting) bool {
-	return m.keepsEdits(max(g.node.Log.Revision(), g.node.Floor()))
+	return g.node.Record.Follow(m.theirs.Incarnation)
 }
 
 // succession collects what the next incarnation needs from the other nodes.
@@ -133,10 +125,7 @@ type recoveryError struct {
 func (e *recoveryError) Error() string { return "this node recovers the cluster, because " + e.why }
 
 // restoredError stops a node whose log went back. It keeps the log if the meeting has agreed.
-type restoredError struct {
-	meeting
-	keepsEdits bool
-}
+type restoredError struct{ meeting }
 
 func (e *restoredError) Unwrap() error { return pair.ErrSuperseded }
 
@@ -158,8 +147,7 @@ func (e *restoredError) prepare(d datadir.Dir) (err error) {
 	}
 	run, floor, abandon := e.theirs.Run, e.theirs.Last, ""
 	if e.ranking == loses { // a log in which it is the only voter would raise its term, and disturb the leader
-		abandon, f.KeepTrees = e.Error(), e.keepsEdits
-		f.HasLostLog = !e.keepsEdits && e.hasLostLog()
+		abandon = e.Error()
 	} else if e.ours.onlyVoter() == e.ours.Node {
 		floor = raftstore.Mark{} // it has lost no entry, and no other node can lead
 	}

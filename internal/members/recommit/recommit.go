@@ -2,17 +2,17 @@ package recommit
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"log/slog"
-	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/await"
-	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/manifest"
-	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -22,59 +22,128 @@ const (
 	pollInterval = 50 * time.Millisecond
 	// retryInterval is the pause after a failed attempt.
 	retryInterval = time.Second
+	// maxRetryInterval is the longest pause for a step that is repeated without an end.
+	maxRetryInterval = 30 * time.Second
 	// commitTimeout bounds one commit, without the transfer of its content.
 	commitTimeout = 30 * time.Second
-	// maxAttempts is how often a commit may fail despite a quorum. The node's trees wait meanwhile.
+	// maxAttempts is how often a step may fail despite a quorum. The node's trees wait meanwhile.
 	maxAttempts = 10
-
-	message = "committed again, because machines were restored to an earlier state"
 )
 
-// Node has the parts of a node that Run needs.
+// Content is the node's blob store, with its ways to the other members.
+type Content interface {
+	Spread(context.Context, []manifest.BlobRef, manifest.Bases) ([]manifest.Receipt, error)
+	Fetch(context.Context, []manifest.BlobRef, manifest.Bases, func(manifest.Digest, error)) error
+}
+
+// Node has the parts of a node that Run needs. Trouble may be called while Run works.
 type Node struct {
+	Self    cluster.NodeID
 	Dir     datadir.Dir
 	Record  *datadir.Record
 	Log     *raftstore.Store
 	LogRead func() bool
-	Has     func(manifest.Digest) bool
-	Spread  func(context.Context, []manifest.BlobRef, manifest.Bases) ([]manifest.Receipt, error)
-	Logger  *slog.Logger
+	Blobs   Blobs
+	Content Content
+	// HasTree reports whether the settings have a tree.
+	HasTree func(name string) bool
+	// Claims returns the Lost.Claims of a tree.
+	Claims func(tree string) ClaimsFunc
+	// Remove asks the leader to remove a member, which takes its vote first.
+	Remove func(context.Context, cluster.NodeID) error
+	// AwaitsCertificates lists the living members that still need the old CA.
+	AwaitsCertificates func(context.Context) []string
+	Logger             *slog.Logger
+
+	trouble atomic.Pointer[string]
 }
 
-// Run commits the lost changes, if the node has given up a log that may have some. If ctx ends first, the next start repeats it.
-func (n Node) Run(ctx context.Context) error {
-	if !n.Record.HasLostLog() {
-		return nil
+// Trouble returns why a step keeps failing, or "".
+func (n *Node) Trouble() string {
+	if why := n.trouble.Load(); why != nil {
+		return *why
+	}
+	return ""
+}
+
+// Run brings back what only the node's lost logs have. If ctx ends first, the next start goes on.
+func (n *Node) Run(ctx context.Context) error {
+	logs, err := n.Dir.LostLogs()
+	if err != nil || len(logs) == 0 {
+		return err
 	}
 
 	pulse.Idle(ctx)
 	if err := await.Poll(ctx, pollInterval, n.LogRead); err != nil {
 		return err
 	}
-	if err := n.commitAll(ctx); ctx.Err() != nil {
-		return ctx.Err()
-	} else if err != nil {
-		n.Logger.Error("cannot commit the changes again that only this node's old log has; see `gatesync conflicts`", "err", err)
+
+	for i := range logs {
+		if err := n.insist(ctx, func() error { return n.returnChanges(ctx, &logs[i]) }); err != nil {
+			return err
+		}
 	}
-	return n.Record.ForgetLostLog()
+	for _, lost := range logs {
+		if err := n.insist(ctx, func() error { return n.returnAccess(ctx, lost) }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func (n Node) commitAll(ctx context.Context) (failed error) {
-	old, err := raftstore.LostState(n.Dir.DivergedRaft())
+// returnChanges does all that the trees wait for. A decision that fails does not keep the files back.
+func (n *Node) returnChanges(ctx context.Context, lost *datadir.LostLog) error {
+	if !lost.HasChanges() {
+		return nil
+	}
+
+	old, err := lost.Read()
+	if errors.Is(err, machine.ErrSnapshot) {
+		n.Logger.Error("the state of this node's old log is damaged, so files that only this node has become saved copies", "err", err)
+		if err := n.Record.ForgetAgreement(); err != nil {
+			return err
+		}
+		return lost.EndChanges()
+	}
 	if err != nil {
 		return err
 	}
 
-	for _, tree := range old.Trees() {
-		if err := n.retry(ctx, func() error { return n.commitTree(ctx, old, tree) }); err != nil {
-			failed = fmt.Errorf("tree %s: %w", tree.Name, err)
+	for _, compare := range []comparer{Comparison.Access, Comparison.Settings} {
+		if err := n.retry(ctx, func() error { return n.decide(ctx, old, compare) }); err != nil && ctx.Err() == nil {
+			n.Logger.Error("cannot repeat a decision that only this node's old log has", "err", err)
 		}
 	}
-	return failed
+
+	for _, tree := range old.Trees() {
+		if err := n.returnTree(ctx, old, tree); err != nil {
+			return err
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return lost.EndChanges()
 }
 
-// retry repeats an attempt. Failures without a quorum do not count.
-func (n Node) retry(ctx context.Context, attempt func() error) error {
+// returnAccess ends the work on a lost log once the cluster lets nobody in whom that log has kept out.
+func (n *Node) returnAccess(ctx context.Context, lost datadir.LostLog) error {
+	old, err := lost.Read()
+	if errors.Is(err, machine.ErrSnapshot) {
+		return lost.Remove()
+	}
+	if err != nil {
+		return err
+	}
+
+	if err := n.retry(ctx, func() error { return n.decide(ctx, old, Comparison.Access) }); err != nil {
+		return err
+	}
+	return lost.Remove()
+}
+
+// retry repeats an attempt for a while. Failures without a quorum do not count.
+func (n *Node) retry(ctx context.Context, attempt func() error) error {
 	for failures := 0; ; {
 		err := attempt()
 		if err != nil && n.Log.Quorum() {
@@ -86,74 +155,28 @@ func (n Node) retry(ctx context.Context, attempt func() error) error {
 	}
 }
 
-// commitTree commits the lost changes of a tree. It may be repeated.
-func (n Node) commitTree(ctx context.Context, old History, tree machine.TreeInfo) error {
-	if err := n.addTree(ctx, tree); err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(n.Log.Trees(), func(t machine.TreeInfo) bool { return t.ID == tree.ID }) {
-		return nil // it has ended since, or another tree has its name
-	}
+// insist repeats an attempt until it succeeds or ctx ends, and shows its failure meanwhile.
+func (n *Node) insist(ctx context.Context, attempt func() error) error {
+	defer n.trouble.Store(nil)
 
-	changes := lists.Filter(lostChanges(old, n.Log, tree.Name), func(c manifest.Change) bool {
-		return !c.New.HasContent() || c.New.Size == 0 || n.Has(c.New.Digest)
-	})
-	if len(changes) == 0 {
-		return nil
-	}
+	pauses := backoff.Backoff{First: retryInterval, Max: maxRetryInterval}
+	for {
+		err := attempt()
+		if err == nil || ctx.Err() != nil {
+			return ctx.Err()
+		}
 
-	set := manifest.Changeset{
-		Tree: tree.Name, Mode: manifest.PerPath, Origin: manifest.Origin{Kind: manifest.FromAPI},
-		Time: time.Now().UnixNano(), Message: message, Changes: changes,
+		n.trouble.Store(new(err.Error()))
+		n.Logger.Warn("cannot bring back all that only this node's old log has; trying again", "err", err)
+		if err := await.For(ctx, pauses.Next()); err != nil {
+			return err
+		}
 	}
-	res, err := n.commit(ctx, set)
-	if err != nil {
-		return err
-	}
-	n.Logger.Warn("committed the changes again that only this node's old log had",
-		"tree", tree.Name, "revision", res.Revision, "paths", len(changes)-len(res.Refused))
-	return nil
 }
 
-// addTree reads the log to its end, and adds a tree that is newer than the restored state.
-func (n Node) addTree(ctx context.Context, tree machine.TreeInfo) error {
+// barrier waits until this node has all that is committed.
+func (n *Node) barrier(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if err := n.Log.Barrier(ctx); err != nil {
-		return err
-	}
-	if _, isKnown := n.Log.View(tree.Name); isKnown {
-		return nil
-	}
-
-	put := &pb.PutTree{Name: tree.Name, Id: tree.ID, Generation: tree.Generation}
-	if err := machine.Commit(ctx, n.Log, commitTimeout, &pb.Command{Do: &pb.Command_PutTree{PutTree: put}}); err != nil {
-		return err
-	}
 	return n.Log.Barrier(ctx)
-}
-
-// commit stores the content of a changeset on a majority, commits it, and waits until this node has the revision.
-func (n Node) commit(ctx context.Context, set manifest.Changeset) (res manifest.Result, err error) {
-	var content []manifest.BlobRef
-	seen := map[manifest.Digest]bool{}
-	for _, c := range set.Changes {
-		if c.New.HasContent() && !seen[c.New.Digest] {
-			seen[c.New.Digest] = true
-			content = append(content, c.New.Blob())
-		}
-	}
-	if len(content) > 0 {
-		view, _ := n.Log.View(set.Tree)
-		if set.Receipts, err = n.Spread(ctx, content, view.Replaced(set.Changes)); err != nil {
-			return res, err
-		}
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	if res, err = n.Log.Propose(ctx, set); err != nil {
-		return res, err
-	}
-	return res, n.Log.Barrier(ctx)
 }

@@ -60,6 +60,12 @@ const (
 	// its state differs from the cluster's and is [being rebuilt](../troubleshooting.md#a-node-has-diverged)
 	// Remedy: Wait. Then look at `gatesync conflicts` for files that only this node had.
 	Diverged Code = "diverged"
+	// after [a restore of several machines](../maintenance.md#restore-several-machines), it cannot repeat a removal or replace the CA again
+	// Remedy: End the cause that the finding names, such as a member that is down.
+	RestoreUnfinished Code = "restore-unfinished"
+	// it has changes that [a restore](../maintenance.md#restore-several-machines) has lost, and lacks their tree, as a witness does
+	// Remedy: Copy what you need from the directory that the finding names, and delete it.
+	LostFiles Code = "lost-files"
 	// the last [notification](findings.md#notifications) of this node was not delivered
 	// Remedy: Correct the setting `notify` until `gatesync notify test` succeeds.
 	NotifyFailing Code = "notify-failing"
@@ -371,6 +377,8 @@ var table = map[Code]Traits{
 	HistoryDropped:         {Scope: Local},
 	ShareUnusable:          {Scope: Local},
 	Diverged:               {Scope: Local, Label: "diverged"},
+	RestoreUnfinished:      {Scope: Shared},
+	LostFiles:              {Scope: Shared, Rank: Lingers},
 	NotifyFailing:          {Scope: Local, Alert: "GatesyncNotifyFailing"},
 	NoQuorum:               {Scope: OfCluster, Alert: "GatesyncNoQuorum"},
 	NoLeader:               {Scope: OfCluster, Topic: NoQuorum, Alert: "GatesyncNoQuorum"},

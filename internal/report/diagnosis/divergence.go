@@ -21,3 +21,20 @@ func (d *diagnoser) divergence(member string, v *status.Divergence) {
 	}
 	d.add(d.fromHere(f))
 }
+
+// lostLog reports what has not come back of a log that this node has given up.
+func (d *diagnoser) lostLog(s status.Status) {
+	if s.LostLogTrouble != "" {
+		d.add(Finding{
+			Code: RestoreUnfinished, Severity: Problem, Title: "the cluster still lacks something that it had before a restore",
+			Detail: "This node keeps trying to bring it back. The last attempt failed: " + s.LostLogTrouble,
+		})
+	}
+	if s.LostFiles != "" {
+		d.add(Finding{
+			Code: LostFiles, Severity: Warning, Title: "changes that the cluster has lost in a restore have not returned",
+			Detail: "This node lacks their tree, so it has written their files and a list of them into " + s.LostFiles + ".",
+			Advice: "Copy the files that you need into the tree of a gateway, and then delete that directory.",
+		})
+	}
+}

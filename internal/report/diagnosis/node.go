@@ -31,6 +31,7 @@ func (d *diagnoser) node() {
 		d.add(splitList(s.ForeignClusters))
 	}
 	d.divergence("", s.Diverged)
+	d.lostLog(s)
 	if s.DoubtedLife != "" {
 		d.add(Finding{
 			Code: RecoveryClaimed, Severity: Problem, Title: "another node claims that the cluster was recovered without this node",

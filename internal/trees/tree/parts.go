@@ -82,7 +82,7 @@ func (p *parts) load() error {
 
 // opensQuickly reports whether opening the tree waits for no quorum, mount or hook.
 func (p *parts) opensQuickly() (bool, error) {
-	if f, known := p.node.Record.Tree(p.name); !known || f.New || p.ended() {
+	if f, known := p.node.Record.Tree(p.name); !known || f.New || p.ended() || p.awaitsLostChanges() {
 		return false, nil
 	}
 	if err := p.load(); err != nil {
@@ -92,16 +92,19 @@ func (p *parts) opensQuickly() (bool, error) {
 	return err == nil && mount.Local() && !p.mover.Interrupted() && p.Settings().Hooks.Switch == "", nil
 }
 
+// awaitsLostChanges reports whether the records may refer to a log that the node has given up.
+// The gateway must not get the files of a restored majority that this node is about to replace, either.
+func (p *parts) awaitsLostChanges() bool { return !p.node.DryRun && p.node.Record.HasLostChanges() }
+
 func (p *parts) register(ctx context.Context) (err error) {
+	if err := await.Poll(ctx, registerPause(nil), func() bool { return !p.awaitsLostChanges() }); err != nil {
+		return err
+	}
+
 	f, known := p.node.Record.Tree(p.name)
 	// A tree that has forgotten its past must not follow a log that is still being read. It may also have ended there.
 	if f.New && f.Returned && await.Poll(ctx, registerPause(nil), p.node.Members.LogRead) != nil {
 		return ctx.Err()
-	}
-	// Its gateway must not get the files of a restored majority that this node is about to replace.
-	hasAllChanges := func() bool { return p.node.DryRun || !p.node.Record.HasLostLog() }
-	if err := await.Poll(ctx, registerPause(nil), hasAllChanges); err != nil {
-		return err
 	}
 
 	ended := p.ended()

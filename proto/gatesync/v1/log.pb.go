@@ -67,7 +67,7 @@ func (x IncarnationStart_Cause) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use IncarnationStart_Cause.Descriptor instead.
 func (IncarnationStart_Cause) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{20, 0}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{23, 0}
 }
 
 type PutLock_Action int32
@@ -116,7 +116,7 @@ func (x PutLock_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PutLock_Action.Descriptor instead.
 func (PutLock_Action) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{42, 0}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{45, 0}
 }
 
 // Command is one entry of the Raft log.
@@ -155,6 +155,7 @@ type Command struct {
 	//	*Command_PutRules
 	//	*Command_PutLock
 	//	*Command_PutMemberTrees
+	//	*Command_Remember
 	Do            isCommand_Do `protobuf_oneof:"do"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -472,6 +473,15 @@ func (x *Command) GetPutMemberTrees() *MemberTrees {
 	return nil
 }
 
+func (x *Command) GetRemember() *Remember {
+	if x != nil {
+		if x, ok := x.Do.(*Command_Remember); ok {
+			return x.Remember
+		}
+	}
+	return nil
+}
+
 type isCommand_Do interface {
 	isCommand_Do()
 }
@@ -592,6 +602,10 @@ type Command_PutMemberTrees struct {
 	PutMemberTrees *MemberTrees `protobuf:"bytes,1200,opt,name=put_member_trees,json=putMemberTrees,proto3,oneof"`
 }
 
+type Command_Remember struct {
+	Remember *Remember `protobuf:"bytes,1800,opt,name=remember,proto3,oneof"`
+}
+
 func (*Command_Propose) isCommand_Do() {}
 
 func (*Command_PutMember) isCommand_Do() {}
@@ -649,6 +663,8 @@ func (*Command_PutRules) isCommand_Do() {}
 func (*Command_PutLock) isCommand_Do() {}
 
 func (*Command_PutMemberTrees) isCommand_Do() {}
+
+func (*Command_Remember) isCommand_Do() {}
 
 type Noop struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1261,6 +1277,181 @@ func (x *PutToken) GetJoinKey() []byte {
 	return nil
 }
 
+// Remember adds to the state what only an abandoned log had, and no other command can say. Since format 12.
+type Remember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Removed       []string               `protobuf:"bytes,1,rep,name=removed,proto3" json:"removed,omitempty"`     // ids of removed nodes that this log has never had
+	Forgotten     []*Member              `protobuf:"bytes,2,rep,name=forgotten,proto3" json:"forgotten,omitempty"` // members that this log has never had, and that may return with their keys
+	Times         []*DecisionTime        `protobuf:"bytes,3,rep,name=times,proto3" json:"times,omitempty"`
+	Uses          []*TokenUse            `protobuf:"bytes,4,rep,name=uses,proto3" json:"uses,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Remember) Reset() {
+	*x = Remember{}
+	mi := &file_gatesync_v1_log_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Remember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Remember) ProtoMessage() {}
+
+func (x *Remember) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_log_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Remember.ProtoReflect.Descriptor instead.
+func (*Remember) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Remember) GetRemoved() []string {
+	if x != nil {
+		return x.Removed
+	}
+	return nil
+}
+
+func (x *Remember) GetForgotten() []*Member {
+	if x != nil {
+		return x.Forgotten
+	}
+	return nil
+}
+
+func (x *Remember) GetTimes() []*DecisionTime {
+	if x != nil {
+		return x.Times
+	}
+	return nil
+}
+
+func (x *Remember) GetUses() []*TokenUse {
+	if x != nil {
+		return x.Uses
+	}
+	return nil
+}
+
+// TokenUse says that a node has joined with a token.
+type TokenUse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Token         string                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	Node          string                 `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TokenUse) Reset() {
+	*x = TokenUse{}
+	mi := &file_gatesync_v1_log_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TokenUse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TokenUse) ProtoMessage() {}
+
+func (x *TokenUse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_log_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TokenUse.ProtoReflect.Descriptor instead.
+func (*TokenUse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *TokenUse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *TokenUse) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+// DecisionTime says when a subject, such as a target, was last decided on.
+type DecisionTime struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	TimeNs        int64                  `protobuf:"varint,2,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DecisionTime) Reset() {
+	*x = DecisionTime{}
+	mi := &file_gatesync_v1_log_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DecisionTime) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DecisionTime) ProtoMessage() {}
+
+func (x *DecisionTime) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_log_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DecisionTime.ProtoReflect.Descriptor instead.
+func (*DecisionTime) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *DecisionTime) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *DecisionTime) GetTimeNs() int64 {
+	if x != nil {
+		return x.TimeNs
+	}
+	return 0
+}
+
 // RevokeToken ends a token. Nodes that have joined with it stay members.
 type RevokeToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1271,7 +1462,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[13]
+	mi := &file_gatesync_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1283,7 +1474,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[13]
+	mi := &file_gatesync_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1296,7 +1487,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -1319,7 +1510,7 @@ type UseToken struct {
 
 func (x *UseToken) Reset() {
 	*x = UseToken{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[14]
+	mi := &file_gatesync_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1331,7 +1522,7 @@ func (x *UseToken) String() string {
 func (*UseToken) ProtoMessage() {}
 
 func (x *UseToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[14]
+	mi := &file_gatesync_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1344,7 +1535,7 @@ func (x *UseToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseToken.ProtoReflect.Descriptor instead.
 func (*UseToken) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UseToken) GetId() string {
@@ -1386,7 +1577,7 @@ type PutTree struct {
 
 func (x *PutTree) Reset() {
 	*x = PutTree{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[15]
+	mi := &file_gatesync_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +1589,7 @@ func (x *PutTree) String() string {
 func (*PutTree) ProtoMessage() {}
 
 func (x *PutTree) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[15]
+	mi := &file_gatesync_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +1602,7 @@ func (x *PutTree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTree.ProtoReflect.Descriptor instead.
 func (*PutTree) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutTree) GetName() string {
@@ -1445,7 +1636,7 @@ type TrimHistory struct {
 
 func (x *TrimHistory) Reset() {
 	*x = TrimHistory{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[16]
+	mi := &file_gatesync_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1648,7 @@ func (x *TrimHistory) String() string {
 func (*TrimHistory) ProtoMessage() {}
 
 func (x *TrimHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[16]
+	mi := &file_gatesync_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1661,7 @@ func (x *TrimHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimHistory.ProtoReflect.Descriptor instead.
 func (*TrimHistory) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TrimHistory) GetBelow() uint64 {
@@ -1493,7 +1684,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[17]
+	mi := &file_gatesync_v1_log_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1505,7 +1696,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[17]
+	mi := &file_gatesync_v1_log_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1518,7 +1709,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Outcome) GetResult() *Result {
@@ -1575,7 +1766,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[18]
+	mi := &file_gatesync_v1_log_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1587,7 +1778,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[18]
+	mi := &file_gatesync_v1_log_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1600,7 +1791,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{18}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SnapshotRecord) GetOf() isSnapshotRecord_Of {
@@ -1823,16 +2014,17 @@ type SnapshotHeader struct {
 	TargetEpochs  uint64                 `protobuf:"varint,80,opt,name=target_epochs,json=targetEpochs,proto3" json:"target_epochs,omitempty"` // the highest epoch of a pusher so far
 	Forgotten     []*Member              `protobuf:"bytes,210,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                           // the latest forgotten members; before format 10 only with an own PKI
 	Rules         *ClusterRules          `protobuf:"bytes,360,opt,name=rules,proto3" json:"rules,omitempty"`
-	RuleChanges   []*RuleChange          `protobuf:"bytes,361,rep,name=rule_changes,json=ruleChanges,proto3" json:"rule_changes,omitempty"` // the oldest first
-	Locks         []*Lock                `protobuf:"bytes,900,rep,name=locks,proto3" json:"locks,omitempty"`                                // by name
-	Starts        []*IncarnationStart    `protobuf:"bytes,1100,rep,name=starts,proto3" json:"starts,omitempty"`                             // the oldest first, without gaps; release 0.4.0 drops them
+	RuleChanges   []*RuleChange          `protobuf:"bytes,361,rep,name=rule_changes,json=ruleChanges,proto3" json:"rule_changes,omitempty"`        // the oldest first
+	Locks         []*Lock                `protobuf:"bytes,900,rep,name=locks,proto3" json:"locks,omitempty"`                                       // by name
+	Starts        []*IncarnationStart    `protobuf:"bytes,1100,rep,name=starts,proto3" json:"starts,omitempty"`                                    // the oldest first, without gaps; release 0.4.0 drops them
+	DecisionTimes []*DecisionTime        `protobuf:"bytes,1800,rep,name=decision_times,json=decisionTimes,proto3" json:"decision_times,omitempty"` // by subject; since format 12
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[19]
+	mi := &file_gatesync_v1_log_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1844,7 +2036,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[19]
+	mi := &file_gatesync_v1_log_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1857,7 +2049,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{19}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -1965,6 +2157,13 @@ func (x *SnapshotHeader) GetStarts() []*IncarnationStart {
 	return nil
 }
 
+func (x *SnapshotHeader) GetDecisionTimes() []*DecisionTime {
+	if x != nil {
+		return x.DecisionTimes
+	}
+	return nil
+}
+
 // IncarnationStart says where an incarnation has branched off.
 type IncarnationStart struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -1984,7 +2183,7 @@ type IncarnationStart struct {
 
 func (x *IncarnationStart) Reset() {
 	*x = IncarnationStart{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[20]
+	mi := &file_gatesync_v1_log_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1996,7 +2195,7 @@ func (x *IncarnationStart) String() string {
 func (*IncarnationStart) ProtoMessage() {}
 
 func (x *IncarnationStart) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[20]
+	mi := &file_gatesync_v1_log_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2009,7 +2208,7 @@ func (x *IncarnationStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncarnationStart.ProtoReflect.Descriptor instead.
 func (*IncarnationStart) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *IncarnationStart) GetIncarnation() uint64 {
@@ -2088,7 +2287,7 @@ type SnapshotTree struct {
 
 func (x *SnapshotTree) Reset() {
 	*x = SnapshotTree{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[21]
+	mi := &file_gatesync_v1_log_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2299,7 @@ func (x *SnapshotTree) String() string {
 func (*SnapshotTree) ProtoMessage() {}
 
 func (x *SnapshotTree) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[21]
+	mi := &file_gatesync_v1_log_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2312,7 @@ func (x *SnapshotTree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTree.ProtoReflect.Descriptor instead.
 func (*SnapshotTree) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SnapshotTree) GetTree() *PutTree {
@@ -2162,7 +2361,7 @@ type SnapshotNode struct {
 
 func (x *SnapshotNode) Reset() {
 	*x = SnapshotNode{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[22]
+	mi := &file_gatesync_v1_log_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2373,7 @@ func (x *SnapshotNode) String() string {
 func (*SnapshotNode) ProtoMessage() {}
 
 func (x *SnapshotNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[22]
+	mi := &file_gatesync_v1_log_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2386,7 @@ func (x *SnapshotNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotNode.ProtoReflect.Descriptor instead.
 func (*SnapshotNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SnapshotNode) GetTree() string {
@@ -2222,7 +2421,7 @@ type SnapshotToken struct {
 
 func (x *SnapshotToken) Reset() {
 	*x = SnapshotToken{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[23]
+	mi := &file_gatesync_v1_log_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2234,7 +2433,7 @@ func (x *SnapshotToken) String() string {
 func (*SnapshotToken) ProtoMessage() {}
 
 func (x *SnapshotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[23]
+	mi := &file_gatesync_v1_log_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2247,7 +2446,7 @@ func (x *SnapshotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotToken.ProtoReflect.Descriptor instead.
 func (*SnapshotToken) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SnapshotToken) GetToken() *PutToken {
@@ -2277,7 +2476,7 @@ type SnapshotSession struct {
 
 func (x *SnapshotSession) Reset() {
 	*x = SnapshotSession{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[24]
+	mi := &file_gatesync_v1_log_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2488,7 @@ func (x *SnapshotSession) String() string {
 func (*SnapshotSession) ProtoMessage() {}
 
 func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[24]
+	mi := &file_gatesync_v1_log_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2501,7 @@ func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotSession.ProtoReflect.Descriptor instead.
 func (*SnapshotSession) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SnapshotSession) GetNode() string {
@@ -2336,7 +2535,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[25]
+	mi := &file_gatesync_v1_log_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +2547,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[25]
+	mi := &file_gatesync_v1_log_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +2560,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -2390,7 +2589,7 @@ type BeginIncarnation struct {
 
 func (x *BeginIncarnation) Reset() {
 	*x = BeginIncarnation{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[26]
+	mi := &file_gatesync_v1_log_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2402,7 +2601,7 @@ func (x *BeginIncarnation) String() string {
 func (*BeginIncarnation) ProtoMessage() {}
 
 func (x *BeginIncarnation) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[26]
+	mi := &file_gatesync_v1_log_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2415,7 +2614,7 @@ func (x *BeginIncarnation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginIncarnation.ProtoReflect.Descriptor instead.
 func (*BeginIncarnation) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *BeginIncarnation) GetIncarnation() uint64 {
@@ -2444,7 +2643,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[27]
+	mi := &file_gatesync_v1_log_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2456,7 +2655,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[27]
+	mi := &file_gatesync_v1_log_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2469,7 +2668,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SetRole) GetId() string {
@@ -2512,7 +2711,7 @@ type PutSighting struct {
 
 func (x *PutSighting) Reset() {
 	*x = PutSighting{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[28]
+	mi := &file_gatesync_v1_log_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2524,7 +2723,7 @@ func (x *PutSighting) String() string {
 func (*PutSighting) ProtoMessage() {}
 
 func (x *PutSighting) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[28]
+	mi := &file_gatesync_v1_log_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2537,7 +2736,7 @@ func (x *PutSighting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSighting.ProtoReflect.Descriptor instead.
 func (*PutSighting) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PutSighting) GetNode() string {
@@ -2606,7 +2805,7 @@ type SeenNonce struct {
 
 func (x *SeenNonce) Reset() {
 	*x = SeenNonce{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[29]
+	mi := &file_gatesync_v1_log_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2618,7 +2817,7 @@ func (x *SeenNonce) String() string {
 func (*SeenNonce) ProtoMessage() {}
 
 func (x *SeenNonce) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[29]
+	mi := &file_gatesync_v1_log_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2631,7 +2830,7 @@ func (x *SeenNonce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenNonce.ProtoReflect.Descriptor instead.
 func (*SeenNonce) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SeenNonce) GetNode() string {
@@ -2662,7 +2861,7 @@ type PutSteward struct {
 
 func (x *PutSteward) Reset() {
 	*x = PutSteward{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[30]
+	mi := &file_gatesync_v1_log_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2674,7 +2873,7 @@ func (x *PutSteward) String() string {
 func (*PutSteward) ProtoMessage() {}
 
 func (x *PutSteward) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[30]
+	mi := &file_gatesync_v1_log_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2687,7 +2886,7 @@ func (x *PutSteward) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSteward.ProtoReflect.Descriptor instead.
 func (*PutSteward) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PutSteward) GetTree() string {
@@ -2732,7 +2931,7 @@ type SnapshotMount struct {
 
 func (x *SnapshotMount) Reset() {
 	*x = SnapshotMount{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[31]
+	mi := &file_gatesync_v1_log_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2744,7 +2943,7 @@ func (x *SnapshotMount) String() string {
 func (*SnapshotMount) ProtoMessage() {}
 
 func (x *SnapshotMount) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[31]
+	mi := &file_gatesync_v1_log_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2757,7 +2956,7 @@ func (x *SnapshotMount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotMount.ProtoReflect.Descriptor instead.
 func (*SnapshotMount) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SnapshotMount) GetTree() string {
@@ -2816,7 +3015,7 @@ type PutTarget struct {
 
 func (x *PutTarget) Reset() {
 	*x = PutTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[32]
+	mi := &file_gatesync_v1_log_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2828,7 +3027,7 @@ func (x *PutTarget) String() string {
 func (*PutTarget) ProtoMessage() {}
 
 func (x *PutTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[32]
+	mi := &file_gatesync_v1_log_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2841,7 +3040,7 @@ func (x *PutTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTarget.ProtoReflect.Descriptor instead.
 func (*PutTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PutTarget) GetName() string {
@@ -2930,7 +3129,7 @@ type RemoveTarget struct {
 
 func (x *RemoveTarget) Reset() {
 	*x = RemoveTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[33]
+	mi := &file_gatesync_v1_log_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2942,7 +3141,7 @@ func (x *RemoveTarget) String() string {
 func (*RemoveTarget) ProtoMessage() {}
 
 func (x *RemoveTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[33]
+	mi := &file_gatesync_v1_log_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2955,7 +3154,7 @@ func (x *RemoveTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTarget.ProtoReflect.Descriptor instead.
 func (*RemoveTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RemoveTarget) GetName() string {
@@ -2978,7 +3177,7 @@ type AssignTarget struct {
 
 func (x *AssignTarget) Reset() {
 	*x = AssignTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[34]
+	mi := &file_gatesync_v1_log_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2990,7 +3189,7 @@ func (x *AssignTarget) String() string {
 func (*AssignTarget) ProtoMessage() {}
 
 func (x *AssignTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[34]
+	mi := &file_gatesync_v1_log_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3003,7 +3202,7 @@ func (x *AssignTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignTarget.ProtoReflect.Descriptor instead.
 func (*AssignTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AssignTarget) GetName() string {
@@ -3039,7 +3238,7 @@ type SnapshotTarget struct {
 
 func (x *SnapshotTarget) Reset() {
 	*x = SnapshotTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[35]
+	mi := &file_gatesync_v1_log_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3051,7 +3250,7 @@ func (x *SnapshotTarget) String() string {
 func (*SnapshotTarget) ProtoMessage() {}
 
 func (x *SnapshotTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[35]
+	mi := &file_gatesync_v1_log_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3064,7 +3263,7 @@ func (x *SnapshotTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTarget.ProtoReflect.Descriptor instead.
 func (*SnapshotTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SnapshotTarget) GetTarget() *PutTarget {
@@ -3110,7 +3309,7 @@ type SteerRollout struct {
 
 func (x *SteerRollout) Reset() {
 	*x = SteerRollout{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[36]
+	mi := &file_gatesync_v1_log_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3122,7 +3321,7 @@ func (x *SteerRollout) String() string {
 func (*SteerRollout) ProtoMessage() {}
 
 func (x *SteerRollout) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[36]
+	mi := &file_gatesync_v1_log_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3135,7 +3334,7 @@ func (x *SteerRollout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerRollout.ProtoReflect.Descriptor instead.
 func (*SteerRollout) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SteerRollout) GetTree() string {
@@ -3234,7 +3433,7 @@ type RolloutRetry struct {
 
 func (x *RolloutRetry) Reset() {
 	*x = RolloutRetry{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[37]
+	mi := &file_gatesync_v1_log_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3246,7 +3445,7 @@ func (x *RolloutRetry) String() string {
 func (*RolloutRetry) ProtoMessage() {}
 
 func (x *RolloutRetry) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[37]
+	mi := &file_gatesync_v1_log_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3259,7 +3458,7 @@ func (x *RolloutRetry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutRetry.ProtoReflect.Descriptor instead.
 func (*RolloutRetry) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RolloutRetry) GetRetry() *CommitRetry {
@@ -3305,7 +3504,7 @@ type SnapshotRollout struct {
 
 func (x *SnapshotRollout) Reset() {
 	*x = SnapshotRollout{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[38]
+	mi := &file_gatesync_v1_log_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3317,7 +3516,7 @@ func (x *SnapshotRollout) String() string {
 func (*SnapshotRollout) ProtoMessage() {}
 
 func (x *SnapshotRollout) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[38]
+	mi := &file_gatesync_v1_log_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3330,7 +3529,7 @@ func (x *SnapshotRollout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRollout.ProtoReflect.Descriptor instead.
 func (*SnapshotRollout) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{38}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SnapshotRollout) GetTree() string {
@@ -3434,7 +3633,7 @@ type ReleasedNode struct {
 
 func (x *ReleasedNode) Reset() {
 	*x = ReleasedNode{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[39]
+	mi := &file_gatesync_v1_log_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3446,7 +3645,7 @@ func (x *ReleasedNode) String() string {
 func (*ReleasedNode) ProtoMessage() {}
 
 func (x *ReleasedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[39]
+	mi := &file_gatesync_v1_log_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3459,7 +3658,7 @@ func (x *ReleasedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasedNode.ProtoReflect.Descriptor instead.
 func (*ReleasedNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{39}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ReleasedNode) GetNode() string {
@@ -3490,7 +3689,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[40]
+	mi := &file_gatesync_v1_log_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3502,7 +3701,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[40]
+	mi := &file_gatesync_v1_log_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3515,7 +3714,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{40}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Lock) GetName() string {
@@ -3565,7 +3764,7 @@ type Handover struct {
 
 func (x *Handover) Reset() {
 	*x = Handover{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[41]
+	mi := &file_gatesync_v1_log_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3577,7 +3776,7 @@ func (x *Handover) String() string {
 func (*Handover) ProtoMessage() {}
 
 func (x *Handover) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[41]
+	mi := &file_gatesync_v1_log_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3590,7 +3789,7 @@ func (x *Handover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Handover.ProtoReflect.Descriptor instead.
 func (*Handover) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{41}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Handover) GetTree() string {
@@ -3626,7 +3825,7 @@ type PutLock struct {
 
 func (x *PutLock) Reset() {
 	*x = PutLock{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[42]
+	mi := &file_gatesync_v1_log_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3638,7 +3837,7 @@ func (x *PutLock) String() string {
 func (*PutLock) ProtoMessage() {}
 
 func (x *PutLock) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[42]
+	mi := &file_gatesync_v1_log_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3651,7 +3850,7 @@ func (x *PutLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLock.ProtoReflect.Descriptor instead.
 func (*PutLock) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{42}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PutLock) GetAction() PutLock_Action {
@@ -3679,7 +3878,7 @@ var File_gatesync_v1_log_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xac\x0e\n" +
+	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xe2\x0e\n" +
 	"\aCommand\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ns\x18\x02 \x01(\x03R\x06timeNs\x122\n" +
@@ -3717,7 +3916,8 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x0ereadmit_member\x18\xd3\x01 \x01(\v2\x1a.gatesync.v1.ReadmitMemberH\x00R\rreadmitMember\x125\n" +
 	"\tput_rules\x18\xe8\x02 \x01(\v2\x15.gatesync.v1.PutRulesH\x00R\bputRules\x122\n" +
 	"\bput_lock\x18\x84\a \x01(\v2\x14.gatesync.v1.PutLockH\x00R\aputLock\x12E\n" +
-	"\x10put_member_trees\x18\xb0\t \x01(\v2\x18.gatesync.v1.MemberTreesH\x00R\x0eputMemberTreesB\x04\n" +
+	"\x10put_member_trees\x18\xb0\t \x01(\v2\x18.gatesync.v1.MemberTreesH\x00R\x0eputMemberTrees\x124\n" +
+	"\bremember\x18\x88\x0e \x01(\v2\x15.gatesync.v1.RememberH\x00R\brememberB\x04\n" +
 	"\x02do\"\x06\n" +
 	"\x04Noop\"\x8c\x01\n" +
 	"\vInitCluster\x12\x1d\n" +
@@ -3755,7 +3955,18 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"expires_ns\x18\x03 \x01(\x03R\texpiresNs\x12\x12\n" +
 	"\x04uses\x18\x04 \x01(\rR\x04uses\x12\x1a\n" +
-	"\bjoin_key\x18\xe6\x01 \x01(\fR\ajoinKey\"\x1d\n" +
+	"\bjoin_key\x18\xe6\x01 \x01(\fR\ajoinKey\"\xb3\x01\n" +
+	"\bRemember\x12\x18\n" +
+	"\aremoved\x18\x01 \x03(\tR\aremoved\x121\n" +
+	"\tforgotten\x18\x02 \x03(\v2\x13.gatesync.v1.MemberR\tforgotten\x12/\n" +
+	"\x05times\x18\x03 \x03(\v2\x19.gatesync.v1.DecisionTimeR\x05times\x12)\n" +
+	"\x04uses\x18\x04 \x03(\v2\x15.gatesync.v1.TokenUseR\x04uses\"4\n" +
+	"\bTokenUse\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\tR\x04node\"A\n" +
+	"\fDecisionTime\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12\x17\n" +
+	"\atime_ns\x18\x02 \x01(\x03R\x06timeNs\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\x8f\x01\n" +
 	"\bUseToken\x12\x0e\n" +
@@ -3790,7 +4001,7 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x05mount\x183 \x01(\v2\x1a.gatesync.v1.SnapshotMountH\x00R\x05mount\x125\n" +
 	"\x06target\x18P \x01(\v2\x1b.gatesync.v1.SnapshotTargetH\x00R\x06target\x128\n" +
 	"\arollout\x18x \x01(\v2\x1c.gatesync.v1.SnapshotRolloutH\x00R\arolloutB\x04\n" +
-	"\x02of\"\x8d\x05\n" +
+	"\x02of\"\xd0\x05\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x122\n" +
@@ -3806,7 +4017,8 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x05rules\x18\xe8\x02 \x01(\v2\x19.gatesync.v1.ClusterRulesR\x05rules\x12;\n" +
 	"\frule_changes\x18\xe9\x02 \x03(\v2\x17.gatesync.v1.RuleChangeR\vruleChanges\x12(\n" +
 	"\x05locks\x18\x84\a \x03(\v2\x11.gatesync.v1.LockR\x05locks\x126\n" +
-	"\x06starts\x18\xcc\b \x03(\v2\x1d.gatesync.v1.IncarnationStartR\x06starts\"\xc7\x02\n" +
+	"\x06starts\x18\xcc\b \x03(\v2\x1d.gatesync.v1.IncarnationStartR\x06starts\x12A\n" +
+	"\x0edecision_times\x18\x88\x0e \x03(\v2\x19.gatesync.v1.DecisionTimeR\rdecisionTimes\"\xc7\x02\n" +
 	"\x10IncarnationStart\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06parent\x18\x02 \x01(\x04R\x06parent\x129\n" +
@@ -3965,7 +4177,7 @@ func file_gatesync_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_gatesync_v1_log_proto_goTypes = []any{
 	(IncarnationStart_Cause)(0), // 0: gatesync.v1.IncarnationStart.Cause
 	(PutLock_Action)(0),         // 1: gatesync.v1.PutLock.Action
@@ -3982,133 +4194,141 @@ var file_gatesync_v1_log_proto_goTypes = []any{
 	(*ForgetMember)(nil),        // 12: gatesync.v1.ForgetMember
 	(*ReadmitMember)(nil),       // 13: gatesync.v1.ReadmitMember
 	(*PutToken)(nil),            // 14: gatesync.v1.PutToken
-	(*RevokeToken)(nil),         // 15: gatesync.v1.RevokeToken
-	(*UseToken)(nil),            // 16: gatesync.v1.UseToken
-	(*PutTree)(nil),             // 17: gatesync.v1.PutTree
-	(*TrimHistory)(nil),         // 18: gatesync.v1.TrimHistory
-	(*Outcome)(nil),             // 19: gatesync.v1.Outcome
-	(*SnapshotRecord)(nil),      // 20: gatesync.v1.SnapshotRecord
-	(*SnapshotHeader)(nil),      // 21: gatesync.v1.SnapshotHeader
-	(*IncarnationStart)(nil),    // 22: gatesync.v1.IncarnationStart
-	(*SnapshotTree)(nil),        // 23: gatesync.v1.SnapshotTree
-	(*SnapshotNode)(nil),        // 24: gatesync.v1.SnapshotNode
-	(*SnapshotToken)(nil),       // 25: gatesync.v1.SnapshotToken
-	(*SnapshotSession)(nil),     // 26: gatesync.v1.SnapshotSession
-	(*SnapshotTrailer)(nil),     // 27: gatesync.v1.SnapshotTrailer
-	(*BeginIncarnation)(nil),    // 28: gatesync.v1.BeginIncarnation
-	(*SetRole)(nil),             // 29: gatesync.v1.SetRole
-	(*PutSighting)(nil),         // 30: gatesync.v1.PutSighting
-	(*SeenNonce)(nil),           // 31: gatesync.v1.SeenNonce
-	(*PutSteward)(nil),          // 32: gatesync.v1.PutSteward
-	(*SnapshotMount)(nil),       // 33: gatesync.v1.SnapshotMount
-	(*PutTarget)(nil),           // 34: gatesync.v1.PutTarget
-	(*RemoveTarget)(nil),        // 35: gatesync.v1.RemoveTarget
-	(*AssignTarget)(nil),        // 36: gatesync.v1.AssignTarget
-	(*SnapshotTarget)(nil),      // 37: gatesync.v1.SnapshotTarget
-	(*SteerRollout)(nil),        // 38: gatesync.v1.SteerRollout
-	(*RolloutRetry)(nil),        // 39: gatesync.v1.RolloutRetry
-	(*SnapshotRollout)(nil),     // 40: gatesync.v1.SnapshotRollout
-	(*ReleasedNode)(nil),        // 41: gatesync.v1.ReleasedNode
-	(*Lock)(nil),                // 42: gatesync.v1.Lock
-	(*Handover)(nil),            // 43: gatesync.v1.Handover
-	(*PutLock)(nil),             // 44: gatesync.v1.PutLock
-	(*Changeset)(nil),           // 45: gatesync.v1.Changeset
-	(*PutSecret)(nil),           // 46: gatesync.v1.PutSecret
-	(*RevokeSecrets)(nil),       // 47: gatesync.v1.RevokeSecrets
-	(*PutRules)(nil),            // 48: gatesync.v1.PutRules
-	(*MemberTrees)(nil),         // 49: gatesync.v1.MemberTrees
-	(*Member)(nil),              // 50: gatesync.v1.Member
-	(*Result)(nil),              // 51: gatesync.v1.Result
-	(*Commit)(nil),              // 52: gatesync.v1.Commit
-	(*StoredSecrets)(nil),       // 53: gatesync.v1.StoredSecrets
-	(*ClusterRules)(nil),        // 54: gatesync.v1.ClusterRules
-	(*RuleChange)(nil),          // 55: gatesync.v1.RuleChange
-	(*Node)(nil),                // 56: gatesync.v1.Node
-	(*Receipt)(nil),             // 57: gatesync.v1.Receipt
-	(*CommitRetry)(nil),         // 58: gatesync.v1.CommitRetry
-	(*RolloutRules)(nil),        // 59: gatesync.v1.RolloutRules
+	(*Remember)(nil),            // 15: gatesync.v1.Remember
+	(*TokenUse)(nil),            // 16: gatesync.v1.TokenUse
+	(*DecisionTime)(nil),        // 17: gatesync.v1.DecisionTime
+	(*RevokeToken)(nil),         // 18: gatesync.v1.RevokeToken
+	(*UseToken)(nil),            // 19: gatesync.v1.UseToken
+	(*PutTree)(nil),             // 20: gatesync.v1.PutTree
+	(*TrimHistory)(nil),         // 21: gatesync.v1.TrimHistory
+	(*Outcome)(nil),             // 22: gatesync.v1.Outcome
+	(*SnapshotRecord)(nil),      // 23: gatesync.v1.SnapshotRecord
+	(*SnapshotHeader)(nil),      // 24: gatesync.v1.SnapshotHeader
+	(*IncarnationStart)(nil),    // 25: gatesync.v1.IncarnationStart
+	(*SnapshotTree)(nil),        // 26: gatesync.v1.SnapshotTree
+	(*SnapshotNode)(nil),        // 27: gatesync.v1.SnapshotNode
+	(*SnapshotToken)(nil),       // 28: gatesync.v1.SnapshotToken
+	(*SnapshotSession)(nil),     // 29: gatesync.v1.SnapshotSession
+	(*SnapshotTrailer)(nil),     // 30: gatesync.v1.SnapshotTrailer
+	(*BeginIncarnation)(nil),    // 31: gatesync.v1.BeginIncarnation
+	(*SetRole)(nil),             // 32: gatesync.v1.SetRole
+	(*PutSighting)(nil),         // 33: gatesync.v1.PutSighting
+	(*SeenNonce)(nil),           // 34: gatesync.v1.SeenNonce
+	(*PutSteward)(nil),          // 35: gatesync.v1.PutSteward
+	(*SnapshotMount)(nil),       // 36: gatesync.v1.SnapshotMount
+	(*PutTarget)(nil),           // 37: gatesync.v1.PutTarget
+	(*RemoveTarget)(nil),        // 38: gatesync.v1.RemoveTarget
+	(*AssignTarget)(nil),        // 39: gatesync.v1.AssignTarget
+	(*SnapshotTarget)(nil),      // 40: gatesync.v1.SnapshotTarget
+	(*SteerRollout)(nil),        // 41: gatesync.v1.SteerRollout
+	(*RolloutRetry)(nil),        // 42: gatesync.v1.RolloutRetry
+	(*SnapshotRollout)(nil),     // 43: gatesync.v1.SnapshotRollout
+	(*ReleasedNode)(nil),        // 44: gatesync.v1.ReleasedNode
+	(*Lock)(nil),                // 45: gatesync.v1.Lock
+	(*Handover)(nil),            // 46: gatesync.v1.Handover
+	(*PutLock)(nil),             // 47: gatesync.v1.PutLock
+	(*Changeset)(nil),           // 48: gatesync.v1.Changeset
+	(*PutSecret)(nil),           // 49: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),       // 50: gatesync.v1.RevokeSecrets
+	(*PutRules)(nil),            // 51: gatesync.v1.PutRules
+	(*MemberTrees)(nil),         // 52: gatesync.v1.MemberTrees
+	(*Member)(nil),              // 53: gatesync.v1.Member
+	(*Result)(nil),              // 54: gatesync.v1.Result
+	(*Commit)(nil),              // 55: gatesync.v1.Commit
+	(*StoredSecrets)(nil),       // 56: gatesync.v1.StoredSecrets
+	(*ClusterRules)(nil),        // 57: gatesync.v1.ClusterRules
+	(*RuleChange)(nil),          // 58: gatesync.v1.RuleChange
+	(*Node)(nil),                // 59: gatesync.v1.Node
+	(*Receipt)(nil),             // 60: gatesync.v1.Receipt
+	(*CommitRetry)(nil),         // 61: gatesync.v1.CommitRetry
+	(*RolloutRules)(nil),        // 62: gatesync.v1.RolloutRules
 }
 var file_gatesync_v1_log_proto_depIdxs = []int32{
-	45, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
+	48, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
 	10, // 1: gatesync.v1.Command.put_member:type_name -> gatesync.v1.PutMember
 	11, // 2: gatesync.v1.Command.remove_member:type_name -> gatesync.v1.RemoveMember
 	14, // 3: gatesync.v1.Command.put_token:type_name -> gatesync.v1.PutToken
-	16, // 4: gatesync.v1.Command.use_token:type_name -> gatesync.v1.UseToken
-	17, // 5: gatesync.v1.Command.put_tree:type_name -> gatesync.v1.PutTree
+	19, // 4: gatesync.v1.Command.use_token:type_name -> gatesync.v1.UseToken
+	20, // 5: gatesync.v1.Command.put_tree:type_name -> gatesync.v1.PutTree
 	4,  // 6: gatesync.v1.Command.init_cluster:type_name -> gatesync.v1.InitCluster
-	18, // 7: gatesync.v1.Command.trim_history:type_name -> gatesync.v1.TrimHistory
+	21, // 7: gatesync.v1.Command.trim_history:type_name -> gatesync.v1.TrimHistory
 	3,  // 8: gatesync.v1.Command.noop:type_name -> gatesync.v1.Noop
-	29, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
-	15, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
-	46, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
-	47, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
+	32, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
+	18, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
+	49, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
+	50, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
 	5,  // 13: gatesync.v1.Command.set_format:type_name -> gatesync.v1.SetFormat
 	7,  // 14: gatesync.v1.Command.put_authority:type_name -> gatesync.v1.PutAuthority
 	8,  // 15: gatesync.v1.Command.use_authority:type_name -> gatesync.v1.UseAuthority
 	9,  // 16: gatesync.v1.Command.drop_authority:type_name -> gatesync.v1.DropAuthority
-	28, // 17: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
-	30, // 18: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
-	32, // 19: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
-	34, // 20: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
-	35, // 21: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
-	36, // 22: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
-	38, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
+	31, // 17: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
+	33, // 18: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
+	35, // 19: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
+	37, // 20: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
+	38, // 21: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
+	39, // 22: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
+	41, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
 	12, // 24: gatesync.v1.Command.forget_member:type_name -> gatesync.v1.ForgetMember
 	13, // 25: gatesync.v1.Command.readmit_member:type_name -> gatesync.v1.ReadmitMember
-	48, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
-	44, // 27: gatesync.v1.Command.put_lock:type_name -> gatesync.v1.PutLock
-	49, // 28: gatesync.v1.Command.put_member_trees:type_name -> gatesync.v1.MemberTrees
-	6,  // 29: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
-	50, // 30: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
-	50, // 31: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
-	50, // 32: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
-	51, // 33: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
-	42, // 34: gatesync.v1.Outcome.lock:type_name -> gatesync.v1.Lock
-	21, // 35: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
-	23, // 36: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
-	24, // 37: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
-	52, // 38: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
-	50, // 39: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
-	25, // 40: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
-	26, // 41: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
-	27, // 42: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
-	45, // 43: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
-	30, // 44: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
-	33, // 45: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
-	37, // 46: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
-	40, // 47: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
-	4,  // 48: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
-	53, // 49: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
-	6,  // 50: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
-	50, // 51: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
-	54, // 52: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
-	55, // 53: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
-	42, // 54: gatesync.v1.SnapshotHeader.locks:type_name -> gatesync.v1.Lock
-	22, // 55: gatesync.v1.SnapshotHeader.starts:type_name -> gatesync.v1.IncarnationStart
-	0,  // 56: gatesync.v1.IncarnationStart.cause:type_name -> gatesync.v1.IncarnationStart.Cause
-	17, // 57: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
-	56, // 58: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
-	14, // 59: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
-	19, // 60: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
-	50, // 61: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
-	31, // 62: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
-	31, // 63: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
-	34, // 64: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
-	57, // 65: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
-	39, // 66: gatesync.v1.SteerRollout.retries:type_name -> gatesync.v1.RolloutRetry
-	58, // 67: gatesync.v1.RolloutRetry.retry:type_name -> gatesync.v1.CommitRetry
-	59, // 68: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
-	41, // 69: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
-	41, // 70: gatesync.v1.SnapshotRollout.staying:type_name -> gatesync.v1.ReleasedNode
-	43, // 71: gatesync.v1.Lock.handover:type_name -> gatesync.v1.Handover
-	1,  // 72: gatesync.v1.PutLock.action:type_name -> gatesync.v1.PutLock.Action
-	42, // 73: gatesync.v1.PutLock.lock:type_name -> gatesync.v1.Lock
-	42, // 74: gatesync.v1.PutLock.expired:type_name -> gatesync.v1.Lock
-	75, // [75:75] is the sub-list for method output_type
-	75, // [75:75] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	51, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
+	47, // 27: gatesync.v1.Command.put_lock:type_name -> gatesync.v1.PutLock
+	52, // 28: gatesync.v1.Command.put_member_trees:type_name -> gatesync.v1.MemberTrees
+	15, // 29: gatesync.v1.Command.remember:type_name -> gatesync.v1.Remember
+	6,  // 30: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
+	53, // 31: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
+	53, // 32: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
+	53, // 33: gatesync.v1.Remember.forgotten:type_name -> gatesync.v1.Member
+	17, // 34: gatesync.v1.Remember.times:type_name -> gatesync.v1.DecisionTime
+	16, // 35: gatesync.v1.Remember.uses:type_name -> gatesync.v1.TokenUse
+	53, // 36: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
+	54, // 37: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
+	45, // 38: gatesync.v1.Outcome.lock:type_name -> gatesync.v1.Lock
+	24, // 39: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
+	26, // 40: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
+	27, // 41: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
+	55, // 42: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
+	53, // 43: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
+	28, // 44: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
+	29, // 45: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
+	30, // 46: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
+	48, // 47: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
+	33, // 48: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
+	36, // 49: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
+	40, // 50: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
+	43, // 51: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
+	4,  // 52: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
+	56, // 53: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
+	6,  // 54: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
+	53, // 55: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
+	57, // 56: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
+	58, // 57: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
+	45, // 58: gatesync.v1.SnapshotHeader.locks:type_name -> gatesync.v1.Lock
+	25, // 59: gatesync.v1.SnapshotHeader.starts:type_name -> gatesync.v1.IncarnationStart
+	17, // 60: gatesync.v1.SnapshotHeader.decision_times:type_name -> gatesync.v1.DecisionTime
+	0,  // 61: gatesync.v1.IncarnationStart.cause:type_name -> gatesync.v1.IncarnationStart.Cause
+	20, // 62: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
+	59, // 63: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
+	14, // 64: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
+	22, // 65: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
+	53, // 66: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
+	34, // 67: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
+	34, // 68: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
+	37, // 69: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
+	60, // 70: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
+	42, // 71: gatesync.v1.SteerRollout.retries:type_name -> gatesync.v1.RolloutRetry
+	61, // 72: gatesync.v1.RolloutRetry.retry:type_name -> gatesync.v1.CommitRetry
+	62, // 73: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
+	44, // 74: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
+	44, // 75: gatesync.v1.SnapshotRollout.staying:type_name -> gatesync.v1.ReleasedNode
+	46, // 76: gatesync.v1.Lock.handover:type_name -> gatesync.v1.Handover
+	1,  // 77: gatesync.v1.PutLock.action:type_name -> gatesync.v1.PutLock.Action
+	45, // 78: gatesync.v1.PutLock.lock:type_name -> gatesync.v1.Lock
+	45, // 79: gatesync.v1.PutLock.expired:type_name -> gatesync.v1.Lock
+	80, // [80:80] is the sub-list for method output_type
+	80, // [80:80] is the sub-list for method input_type
+	80, // [80:80] is the sub-list for extension type_name
+	80, // [80:80] is the sub-list for extension extendee
+	0,  // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_log_proto_init() }
@@ -4149,8 +4369,9 @@ func file_gatesync_v1_log_proto_init() {
 		(*Command_PutRules)(nil),
 		(*Command_PutLock)(nil),
 		(*Command_PutMemberTrees)(nil),
+		(*Command_Remember)(nil),
 	}
-	file_gatesync_v1_log_proto_msgTypes[18].OneofWrappers = []any{
+	file_gatesync_v1_log_proto_msgTypes[21].OneofWrappers = []any{
 		(*SnapshotRecord_Header)(nil),
 		(*SnapshotRecord_Tree)(nil),
 		(*SnapshotRecord_Node)(nil),
@@ -4171,7 +4392,7 @@ func file_gatesync_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_log_proto_rawDesc), len(file_gatesync_v1_log_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   43,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

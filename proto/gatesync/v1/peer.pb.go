@@ -3659,6 +3659,7 @@ type JoinResponse struct {
 	Predecessor   string                 `protobuf:"bytes,221,opt,name=predecessor,proto3" json:"predecessor,omitempty"`                                                                                           // id of the member whose place it has taken
 	ClusterRules  *ClusterRules          `protobuf:"bytes,360,opt,name=cluster_rules,json=clusterRules,proto3" json:"cluster_rules,omitempty"`                                                                     // the rules in the log, which a joiner does not copy into its settings
 	RootAccess    map[string]string      `protobuf:"bytes,860,rep,name=root_access,json=rootAccess,proto3" json:"root_access,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by tree: the directory of this member, in the form of the rule of that name
+	FormerWasKept bool                   `protobuf:"varint,1800,opt,name=former_was_kept,json=formerWasKept,proto3" json:"former_was_kept,omitempty"`                                                              // no operator has removed the request's former node
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3782,6 +3783,13 @@ func (x *JoinResponse) GetRootAccess() map[string]string {
 		return x.RootAccess
 	}
 	return nil
+}
+
+func (x *JoinResponse) GetFormerWasKept() bool {
+	if x != nil {
+		return x.FormerWasKept
+	}
+	return false
 }
 
 type ChangeRoleRequest struct {
@@ -5369,7 +5377,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rroot_clusters\x18\f \x03(\tR\frootClusters\x12\x1a\n" +
 	"\bfollower\x18< \x01(\bR\bfollower\x12\"\n" +
 	"\fdefault_name\x18\xdc\x01 \x01(\tR\vdefaultName\x120\n" +
-	"\x06former\x18\xdd\x01 \x01(\v2\x17.gatesync.v1.FormerNodeR\x06former\"\xc6\x04\n" +
+	"\x06former\x18\xdd\x01 \x01(\v2\x17.gatesync.v1.FormerNodeR\x06former\"\xef\x04\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x19\n" +
@@ -5385,7 +5393,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\vpredecessor\x18\xdd\x01 \x01(\tR\vpredecessor\x12?\n" +
 	"\rcluster_rules\x18\xe8\x02 \x01(\v2\x19.gatesync.v1.ClusterRulesR\fclusterRules\x12K\n" +
 	"\vroot_access\x18\xdc\x06 \x03(\v2).gatesync.v1.JoinResponse.RootAccessEntryR\n" +
-	"rootAccess\x1a=\n" +
+	"rootAccess\x12'\n" +
+	"\x0fformer_was_kept\x18\x88\x0e \x01(\bR\rformerWasKept\x1a=\n" +
 	"\x0fRootAccessEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"M\n" +
