@@ -15,5 +15,5 @@
 //	lineage       compares two logs, and decides which one leads
 //	observer      gives the log to nodes that take no part in Raft
 //	peers         who is alive, and at which address
-//	recommit      commits the changes again that a restored majority has forgotten
+//	recommit      brings back the decisions and the revisions that only a given-up log has
 package members

@@ -18,6 +18,8 @@ const (
 	SavedOverwritten
 	// SavedAside is an unfinished edit that could not return after a reload.
 	SavedAside
+	// SavedFromLostLog is a file of a revision that the cluster has lost in a restore, and that has not returned. The detail says why.
+	SavedFromLostLog
 	// SavedLate is a write after the loss of a lock, whose name is the detail. It is saved even if the history has its content,
 	// because it would otherwise be undone without a report.
 	SavedLate

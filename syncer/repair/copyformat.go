@@ -21,6 +21,7 @@ var copyTexts = [...]string{
 	SavedOlderAtMove:    "it is an ignored file that differed between two directories of the tree, and the other one was newer",
 	SavedOverwritten:    "the gateway wrote the version that it runs over it, before it was committed",
 	SavedAside:          "it was unfinished and set aside for a reload, and its file has changed meanwhile",
+	SavedFromLostLog:    "its revision was lost in a restore, and has not returned because ",
 	SavedLate:           "a later holder had changed it, after a command on this node lost the lock ",
 }
 
@@ -30,7 +31,7 @@ func (r CopyReason) String() string { return copyTexts[r.Cause] + r.Detail }
 func ParseCopyReason(why string) CopyReason {
 	for i, text := range copyTexts {
 		cause := CopyCause(i)
-		takesDetail := cause == SavedByRestore || cause == SavedLate
+		takesDetail := cause == SavedByRestore || cause == SavedLate || cause == SavedFromLostLog
 		if detail, found := strings.CutPrefix(why, text); found && (detail == "" || takesDetail) {
 			return CopyReason{Cause: cause, Detail: detail}
 		}

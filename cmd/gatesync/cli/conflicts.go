@@ -185,9 +185,11 @@ func savedCopies(ctx context.Context, c pb.LocalClient, on nodeChoice) ([]*pb.Co
 
 // copyReason says in a few words why a copy was saved.
 func copyReason(x *pb.Conflict) string {
-	switch source := repair.ParseCopyReason(x.GetWhy()).Source(); {
-	case source != "":
-		return string(source)
+	switch why := repair.ParseCopyReason(x.GetWhy()); {
+	case why.Source() != "":
+		return string(why.Source())
+	case why.Cause == repair.SavedFromLostLog:
+		return "lost in a restore"
 	case x.GetWinner() > 0:
 		return "conflict with revision " + text.Count(x.GetWinner())
 	}

@@ -32,14 +32,14 @@ var obstacleTexts = [...]string{
 }
 
 func (c Copy) reason() repair.CopyReason {
-	what := "it belongs to a revision"
+	detail := obstacleTexts[c.Why]
 	switch {
 	case c.WasDeleted:
-		what = "the file is back, although it was deleted by a revision"
+		detail += "; that revision had deleted this file"
 	case c.LacksContent:
-		what = "its content is gone; it belongs to a revision"
+		detail += "; the content of this file is gone"
 	}
-	return repair.Lost(what + " that the cluster has lost, and that has not returned because " + obstacleTexts[c.Why])
+	return repair.CopyReason{Cause: repair.SavedFromLostLog, Detail: detail}
 }
 
 // export writes the copies of a tree into files, because a node without that tree has no saved copies.
