@@ -1,7 +1,9 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -44,5 +46,61 @@ func TestARestoredMajorityBecomesReady(t *testing.T) {
 			t.Errorf("%s: %v", n.name, err)
 		}
 		n.staysReady(2 * time.Second)
+	}
+}
+
+// A machine was removed as untrusted after the snapshots, which has also replaced the CA. So the intact member needs a token.
+// It brings back the removal, the CA, a target and the files, and sends what was edited there meanwhile.
+//
+//test:medium
+func TestPromise_OwnTree_ARestoreAdmitsNobodyAgain(t *testing.T) {
+	t.Parallel()
+	c := emptyCluster(t)
+	c.place = func(n *node) { n.vars = []string{"GATESYNC_SSH=false"} } // only the list of targets matters here
+	c.boot(3)
+	intact, restored := c.nodes[0], c.nodes[1:3]
+	untrusted := c.join()
+	c.spreads(intact, "monday")
+	oldToken := intact.token("--ttl", "24h")
+	c.spreads(intact, "monday evening")
+	disks := []diskSnapshot{restored[0].snapshotDisks(), restored[1].snapshotDisks()}
+
+	untrusted.term()
+	intact.must("remove", untrusted.name, "--untrusted")
+	intact.must("targets", "add", "--tree", "server", "dmz", "ssh://dmz.invalid/conf")
+	c.spreads(intact, "tuesday")
+	newCA := intact.certs().CA.Fingerprint
+
+	for _, n := range c.running() {
+		n.term()
+	}
+	write(t, intact.tree, "spread/tuesday.xml", "corrected\n")
+	for i, n := range restored {
+		disks[i].restore()
+		n.start()
+	}
+	restored[0].mustWithLeader("wait")
+	intact.must("join", restored[0].addr, "--token", restored[0].token(), "--again")
+	intact.start()
+
+	c.allHave("spread/tuesday.xml", "corrected\n")
+	eventually(t, patience, "the old CA is gone", func() error {
+		if ca := restored[0].certs().CA; ca.Fingerprint != newCA || ca.Replacing != nil {
+			return errors.New("the CA is " + ca.Fingerprint)
+		}
+		return nil
+	})
+	if members := restored[0].must("members"); strings.Contains(members, untrusted.name) {
+		t.Errorf("the removed machine is a member:\n%s", members)
+	}
+	if targets := restored[0].must("targets", "list"); !strings.Contains(targets, "dmz") {
+		t.Errorf("the target is missing:\n%s", targets)
+	}
+	stranger := c.add()
+	if a := stranger.ask("join", append([]string{restored[0].addr, "--token", oldToken}, c.joinFlags(stranger)...)...); a.code != 1 {
+		t.Errorf("the revoked token: %+v, want exit code 1", a)
+	}
+	if copies := intact.conflicts(); len(copies) > 0 {
+		t.Errorf("the intact member has the saved copies %v, want none", copies)
 	}
 }
