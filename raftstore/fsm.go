@@ -139,7 +139,9 @@ func (f *fsm) Restore(in io.ReadCloser) error {
 		return err
 	}
 	f.resumed, f.brought = 0, binary.BigEndian.Uint64(index[:])
-	if f.replaced != nil && revision > 0 && f.contradicts(revision, files) {
+	isLater := f.brought >= f.applied.Load()
+	lacksDecision := isLater && f.machine.Decisions().Lacks(before.Machine().Decisions())
+	if f.replaced != nil && (lacksDecision || revision > 0 && f.contradicts(revision, files)) {
 		f.replaced(f.brought, before)
 	}
 	f.restored.Store(f.brought)

@@ -17,7 +17,7 @@ const lostStateFile = "lost.state"
 // The mark comes first, so that no log which stays in use has such a file.
 func (s *Store) keepLostState(snapshot uint64, lost *machine.Frozen) {
 	// If the mark cannot be saved now, the caller of Abandon tries again.
-	_ = s.diverge(0, "the leader's snapshot of entry %d lacks revision %d as this node has applied it", snapshot, lost.Revision())
+	_ = s.diverge(0, "the leader's snapshot of entry %d lacks a change that this node has applied", snapshot)
 
 	err := atomicfile.Create(filepath.Join(s.cfg.Dir, lostStateFile), func(temp string) error {
 		f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

@@ -182,7 +182,8 @@ func (r *restore) checkAccess(old *machine.Machine, now machine.Decisions) {
 	}
 
 	for _, before := range was.Secrets.GetSecrets() {
-		is, _ := lists.Find(now.Secrets.GetSecrets(), func(s *pb.StoredSecret) bool { return bytes.Equal(s.GetJoinKey(), before.GetJoinKey()) })
+		isSame := func(s *pb.StoredSecret) bool { return bytes.Equal(s.GetJoinKey(), before.GetJoinKey()) }
+		is, _ := lists.Find(now.Secrets.GetSecrets(), isSame)
 		if machine.SecretErr(before, at) != nil && machine.SecretErr(is, at) == nil {
 			r.fail("secret %.4x had ended, and works again", before.GetJoinKey())
 		}

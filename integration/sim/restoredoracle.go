@@ -87,7 +87,8 @@ func (r *restore) checkVersions(now *manifest.Manifest, changes []manifest.Chang
 
 	for _, c := range r.laterWork() {
 		for _, ch := range c.Changes {
-			if addsVersion && isRelease(ch.Path) && ch.Old.Entry.Absent() && now.Entry(ch.Path).IsLeaf() && !r.today.oracle.hasHeld(ch.Path, ch.New) {
+			isLaterRelease := isRelease(ch.Path) && ch.Old.Entry.Absent() && !r.today.oracle.hasHeld(ch.Path, ch.New)
+			if addsVersion && isLaterRelease && now.Entry(ch.Path).IsLeaf() {
 				r.fail("Gateway: an older version returns beside %q", ch.Path)
 			}
 		}

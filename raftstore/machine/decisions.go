@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 
@@ -49,6 +50,40 @@ func (m *Machine) Decisions() Decisions {
 		d.NewestCA = &pb.Authority{CertPem: s.also.GetCertPem(), KeyPem: s.also.GetKeyPem()}
 	}
 	return d
+}
+
+// Lacks reports whether d cannot have followed from an earlier state of the same log, because it lacks one of its decisions.
+func (d Decisions) Lacks(earlier Decisions) bool {
+	for subject, at := range earlier.Times {
+		if d.Times.Lacks(subject, at) {
+			return true
+		}
+	}
+
+	lacksRemoval := slices.ContainsFunc(earlier.Removed, func(id string) bool {
+		_, isRemoved := slices.BinarySearch(d.Removed, id)
+		return !isRemoved
+	})
+	return lacksRemoval || d.lacksSecrets(earlier.Secrets) || d.lacksRules(earlier.RuleChanges)
+}
+
+// lacksSecrets relies on ended secrets staying in the list.
+func (d Decisions) lacksSecrets(earlier *pb.StoredSecrets) bool {
+	isUnknown := func(was *pb.StoredSecret) bool {
+		isSame := func(is *pb.StoredSecret) bool { return bytes.Equal(is.GetJoinKey(), was.GetJoinKey()) }
+		return !slices.ContainsFunc(d.Secrets.GetSecrets(), isSame)
+	}
+	return d.Secrets.GetRevocations() < earlier.GetRevocations() || slices.ContainsFunc(earlier.GetSecrets(), isUnknown)
+}
+
+func (d Decisions) lacksRules(earlier []*pb.RuleChange) bool {
+	if len(earlier) == 0 {
+		return false
+	}
+
+	last := earlier[len(earlier)-1]
+	same, isKept := lists.Find(d.RuleChanges, func(c *pb.RuleChange) bool { return c.GetVersion() == last.GetVersion() })
+	return d.Rules.GetVersion() < last.GetVersion() || isKept && same.GetPut().GetId() != last.GetPut().GetId()
 }
 
 // rememberLost applies a Remember. It leaves out the nodes that the state knows by now.

@@ -82,3 +82,33 @@ func TestRememberChangesOnlyStrangers(t *testing.T) {
 	wantCode(t, m.Apply(remembering(&pb.Remember{Removed: []string{"\x1b[2J"}})), CodeMalformed)
 	wantCode(t, inFormat(t, DecisionsFormat-1).Apply(remembering(&pb.Remember{})), CodeFormat)
 }
+
+// A restore may lose nothing but one decision. The member that has it must notice that in a digest, and in a snapshot.
+func TestAStateWithoutADecisionDiffers(t *testing.T) {
+	key := make([]byte, secretKeySize)
+	rules := &pb.PutRules{Tree: "server", Id: "r-1"}
+	target := &pb.PutTarget{Name: "dmz", Address: "dmz:2", Delete: "no"}
+
+	for name, decision := range map[string]*pb.Command{
+		"a revoked token":  revoke("k-1"),
+		"a removal":        remembering(&pb.Remember{Removed: []string{"n-2"}}),
+		"a revoked secret": {Format: Format, Do: &pb.Command_RevokeSecrets{RevokeSecrets: &pb.RevokeSecrets{}}},
+		"a new secret":     {Format: Format, TimeNs: 1, Do: &pb.Command_PutSecret{PutSecret: &pb.PutSecret{JoinKey: key, MemberKey: key}}},
+		"a rule":           {Format: Format, Do: &pb.Command_PutRules{PutRules: rules}},
+		"a changed target": {Format: Format, Do: &pb.Command_PutTarget{PutTarget: target}},
+	} {
+		intact := inFormat(t, DecisionsFormat)
+		mustDo(t, intact, addTree("server"))
+		mustDo(t, intact, putToken("k-1", 1))
+		decideOnTarget(t, intact, 10)
+		older := restored(t, snapshotOf(t, intact))
+		mustDo(t, intact, decision)
+
+		if !older.Decisions().Lacks(intact.Decisions()) || older.ClusterDigest() == intact.ClusterDigest() {
+			t.Errorf("%s: the state without it passes for the same", name)
+		}
+		if intact.Decisions().Lacks(older.Decisions()) {
+			t.Errorf("%s: the state with it passes for another past", name)
+		}
+	}
+}

@@ -2,8 +2,10 @@ package machine
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/fnv"
 	"io"
+	"strconv"
 
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -63,7 +65,7 @@ func (m *Machine) FilesDigestAt(rev manifest.Revision) (FilesDigest, bool) {
 }
 
 // ClusterDigest returns a digest of the members, the voters, the trees, the targets, the open
-// tokens and the CA. It takes time proportional to their number.
+// tokens and the CA, and from DecisionsFormat on of the other decisions. It takes time proportional to their number.
 func (m *Machine) ClusterDigest() (sum uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -90,5 +92,23 @@ func (m *Machine) ClusterDigest() (sum uint64) {
 		add("token ", id)
 	}
 	add("CA ", string(m.identity.GetCaCertPem()))
+	if m.has(DecisionsFormat) {
+		m.describeDecisions(add)
+	}
 	return sum
+}
+
+// describeDecisions names what a restore can lose without changing a member, a token or a file.
+func (s *state) describeDecisions(add func(kind, name string)) {
+	add("removed ", strconv.Itoa(len(s.removed)))
+	add("revocations ", fmt.Sprint(s.secrets.GetRevocations()))
+	for _, secret := range s.secrets.GetSecrets() {
+		add("secret ", fmt.Sprint(secret.GetSetNs(), secret.GetEndsNs()))
+	}
+	if n := len(s.ruleChanges); n > 0 {
+		add("rules ", s.ruleChanges[n-1].GetPut().GetId())
+	}
+	for name := range s.targets.byName {
+		add("target of ", fmt.Sprint(name, s.decided[TargetSubject(name)]))
+	}
 }

@@ -31,7 +31,8 @@ func (c Comparison) IsChosen() bool {
 // all members. The present one may be that of a removed node, which must not get the key of the CA.
 func (c Comparison) isOtherCluster() bool {
 	hasRemovedFounder := func(start *pb.IncarnationStart) bool { return slices.Contains(c.Old.Removed, start.GetFounder()) }
-	return slices.ContainsFunc(ownStarts(c.Old, c.Present), isOperators) || slices.ContainsFunc(ownStarts(c.Present, c.Old), hasRemovedFounder)
+	isOldChosen := slices.ContainsFunc(ownStarts(c.Old, c.Present), isOperators)
+	return isOldChosen || slices.ContainsFunc(ownStarts(c.Present, c.Old), hasRemovedFounder)
 }
 
 func isOperators(start *pb.IncarnationStart) bool {

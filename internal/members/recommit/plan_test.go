@@ -227,7 +227,8 @@ func TestAnIgnoredFileDoesNotReturn(t *testing.T) {
 }
 
 func TestWhatTheClusterRefusesBecomesCopies(t *testing.T) {
-	lost := Lost{Tree: "t", Old: logWith(10, "a=1; c=1"), Present: logWith(20, ""), Has: func(manifest.Digest) bool { return true }, IsFinal: true}
+	hasAll := func(manifest.Digest) bool { return true }
+	lost := Lost{Tree: "t", Old: logWith(10, "a=1; c=1"), Present: logWith(20, ""), Has: hasAll, IsFinal: true}
 	plan, _ := lost.Plan()
 
 	got := map[manifest.Path]Obstacle{}
