@@ -117,6 +117,8 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 	if err := s.verifyRoot(); err != nil {
 		return manifest.Result{}, err
 	}
+
+	s.tree.NoteProposal(set.Time)
 	ctx, cancel := s.cfg.Links.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	res, err := s.cfg.Log.Propose(ctx, set)

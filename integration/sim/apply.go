@@ -79,6 +79,7 @@ func (a *applyRun) recordResult(s loop.Step, res loop.StepResult) {
 			res.Ancestor = a.n.ancestor(s)
 		}
 		a.updates = append(a.updates, loop.Update{Path: s.Path, Ancestor: res.Ancestor})
+		a.n.journalStep(s, a.updates[len(a.updates)-1])
 	}
 	a.results = append(a.results, res)
 	a.n.maybeCrash()
@@ -90,13 +91,14 @@ func (a *applyRun) finish() {
 	n := a.n
 	if !n.hasRoot() {
 		a.updates = nil
+		clear(n.journals.placed)
 		for k := range a.results {
 			a.results[k].Outcome = loop.StepFailed
 		}
 	} else {
 		n.disk.flush()
 	}
-	n.persist(job{updates: a.updates, done: func() { n.post(loop.Applied{Results: a.results}) }})
+	n.persist(job{updates: a.updates, steps: true, done: func() { n.post(loop.Applied{Results: a.results}) }})
 }
 
 func (n *node) ancestor(s loop.Step) *loop.Ancestor {
@@ -135,6 +137,7 @@ func (n *node) step(s loop.Step) loop.StepOutcome {
 		return o
 	}
 	n.rules.checkDisplaced(n, s, i)
+	n.checkKeepsEdit(s)
 	n.w.trace("node %d step %v %q at %d", n.index, s.Op, s.Path, s.New.Revision)
 	if s.Op == loop.SetMode {
 		d.chmod(i, s.New.Entry.Mode, n.wall())

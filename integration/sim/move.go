@@ -219,6 +219,7 @@ func (n *node) recoverMove() {
 	s.supervisor.moves++
 	from.ancestors, from.held = saved.ancestors, saved.notes
 	saved.notes, saved.ancestors = map[manifest.Path]loop.Note{}, map[manifest.Path]loop.Ancestor{}
+	saved.removed, n.journals = nil, journals{}
 	saved.joined, saved.begun, saved.followed, saved.reached = to.Filled, false, 0, 0
 	if to.Filled {
 		saved.ancestors, saved.followed = maps.Clone(to.ancestors), to.Revision

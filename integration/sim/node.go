@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -32,15 +33,16 @@ type node struct {
 	standby *standbyCopy // nil if it keeps none
 
 	// State on the machine's disks.
-	disk    *disk
-	volume  volume
-	ignore  nodeRules
-	store   *store
-	saved   savedState
-	refused map[manifest.Path]rejection // the versions that its gateway has rejected
-	seq     uint64                      // last number of a proposal
-	snap    *snapshot                   // the snapshot with which Raft starts
-	epoch   uint64                      // of its announcement
+	disk     *disk
+	volume   volume
+	ignore   nodeRules
+	store    *store
+	saved    savedState
+	journals journals
+	refused  map[manifest.Path]rejection // the versions that its gateway has rejected
+	seq      uint64                      // last number of a proposal
+	snap     *snapshot                   // the snapshot with which Raft starts
+	epoch    uint64                      // of its announcement
 
 	hold manifest.Revision // at which an operator holds the tree, or 0
 
@@ -80,6 +82,7 @@ type node struct {
 type savedState struct {
 	ancestors map[manifest.Path]loop.Ancestor
 	rewrites  map[manifest.Path]loop.Update
+	removed   map[manifest.Path]manifest.Revision
 	notes     map[manifest.Path]loop.Note
 	conflicts []conflict
 	displaced []displacedFile
@@ -156,11 +159,13 @@ func (n *node) openTree() {
 	n.life++
 	n.wake, n.jobs, n.rest = time.Time{}, nil, map[manifest.Path]quietFile{}
 	n.openRules()
+	n.replayJournals()
 	st := loop.State{
 		Ancestors: loop.NewAncestorMap(), Notes: map[manifest.Path]loop.Note{},
 		Joiner: !n.saved.joined, Begun: n.saved.begun, Closed: n.saved.closed, SameBoot: n.boot, Followed: n.saved.followed, Reached: n.saved.reached,
 	}
 	st.Rewritten = n.saved.rewritten()
+	st.Sent, st.Removed = slices.Clone(n.journals.sent), maps.Clone(n.saved.removed)
 	for p, a := range n.saved.ancestors {
 		st.Ancestors.Set(p, a)
 	}
@@ -238,7 +243,10 @@ func (n *node) crash(power bool) {
 	n.life++
 	if power {
 		n.boot = false
+		n.journals = journals{}
 		n.powerCut()
+	} else if n.w.opt.editsAfterCrash {
+		n.editAfterCrash()
 	}
 }
 

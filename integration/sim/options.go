@@ -56,6 +56,7 @@ type Options struct {
 	clusterWins    float64 // share of nodes that give up their differences at each start
 
 	restoresMajority bool // the run is that of restoredmajority.go
+	editsAfterCrash  bool // users change what a daemon has sent or placed just before its crash
 
 	configured func(*loop.Config) // is called with the settings of each new loop, unless nil
 

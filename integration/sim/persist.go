@@ -14,6 +14,7 @@ type job struct {
 	followed manifest.Revision
 	begun    *manifest.Revision
 	looked   bool
+	steps    bool // the updates are those of an Apply
 	joined   bool
 	opened   bool
 	done     func()
@@ -64,6 +65,9 @@ func (n *node) drain() {
 			if u.Ancestor != nil {
 				delete(n.rules.unrestored, u.Path)
 			}
+		}
+		if j.steps {
+			n.recordSteps(j.updates)
 		}
 		switch {
 		case j.note == nil:

@@ -149,6 +149,7 @@ func (o *offer) submit() {
 		return
 	}
 	o.sent = true
+	n.journals.sent = append(n.journals.sent, o.cs.Time)
 	n.seq++
 	o.cs.ID = manifest.ChangesetID{Node: n.id, Seq: n.seq}
 	w.oracle.deletions.proposals[o.cs.ID] = o.batch

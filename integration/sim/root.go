@@ -52,6 +52,7 @@ func (n *node) findRoot() {
 		if fresh { // the saved state belongs to the old root
 			n.saved.ancestors, n.saved.joined, n.saved.begun = map[manifest.Path]loop.Ancestor{}, false, false
 			n.saved.followed, n.saved.reached = 0, 0
+			n.saved.removed, n.journals = nil, journals{}
 			for p := range n.disk.at {
 				n.excuses.grant(p, writtenToNewRoot)
 			}

@@ -94,6 +94,11 @@ func TestPromise_NoSurpriseDelete_SimulatedRestores(t *testing.T) { simulate(t, 
 //test:medium
 func TestPromise_NoSurpriseDelete_SimulatedBackups(t *testing.T) { simulate(t, backupOptions, 100) }
 
+// TestPromise_NoLoss_SimulatedEditsAfterCrashes changes what a daemon has sent or placed just before its crash. No step undoes that.
+//
+//test:medium
+func TestPromise_NoLoss_SimulatedEditsAfterCrashes(t *testing.T) { simulate(t, afterCrashOptions, 100) }
+
 // TestPromise_Converge_SimulatedPins simulates trees that are pinned for a while. Their edits wait, and none is lost.
 //
 //test:medium

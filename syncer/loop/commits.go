@@ -134,6 +134,7 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	}
 	if rev.self {
 		rev.sent = live && (w.proposal.entry != nil || l.proposals.unanswered.has(ch.Path))
+		rev.sentBefore = c.IsEditOf(l.cfg.Self) && l.progress.sentBefore[c.Time]
 		l.proposals.unanswered.drop(ch.Path)
 	}
 	if old := ch.Old.Entry; !old.Absent() {

@@ -53,6 +53,12 @@ func (l *Loop) applyExceptions(w *work, f *pathFacts, compared manifest.Verdict)
 		return verdict, true
 	}
 
+	// After a crash, this node's last commit would undo what a user has done since, such as the rename of a new folder.
+	if l.hadCommittedBefore(w, f.sides) {
+		l.recordOwnCommit(w, f.committed)
+		return verdict, true
+	}
+
 	// A write of equal bytes makes no revision, so a deletion would win although it came first.
 	if verdict == manifest.Materialize && l.outlivesDeletion(w, f) {
 		l.offerAgain(w)

@@ -3,6 +3,7 @@ package loop
 import (
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -14,7 +15,8 @@ type progress struct {
 	placed      manifest.Revision // the same for Loop.Placed
 	mountsKnown bool              // State.MountsKnown
 
-	refused map[uint64]bool // see noteRefused
+	refused    map[uint64]bool // see noteRefused
+	sentBefore map[int64]bool  // State.Sent
 
 	afterPowerLoss bool // this run began after a loss of power, so the log may still have proposals from before it
 	damageMarked   bool // the paths that differed after it are marked (work.afterPowerLoss)
@@ -36,7 +38,10 @@ func (p *progress) foundMissing(now time.Time, view manifest.Revision) {
 }
 
 func newProgress(st State) progress {
-	return progress{floor: st.Floor(), followed: st.Followed, mountsKnown: st.MountsKnown, afterPowerLoss: !st.SameBoot, sameBoot: st.SameBoot}
+	return progress{
+		floor: st.Floor(), followed: st.Followed, mountsKnown: st.MountsKnown, afterPowerLoss: !st.SameBoot, sameBoot: st.SameBoot,
+		sentBefore: lists.Set(st.Sent),
+	}
 }
 
 // reset is for a new root, which has no revision yet.

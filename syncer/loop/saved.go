@@ -44,6 +44,11 @@ type State struct {
 	// Earlier versions did not record it.
 	MountsKnown bool
 
+	// Removed has the revisions after Followed at which steps have removed paths.
+	Removed map[manifest.Path]manifest.Revision `json:",omitempty"`
+	// Sent has the times of the last changesets that earlier runs have proposed from this directory since the machine's boot.
+	Sent []int64 `json:",omitempty"`
+
 	// FoundUnconfirmed has the files that were seen before a leader had confirmed the log, and that the ancestors do not know.
 	// It is not stored. The loop changes this map, so the same one can be given to the next loop of the tree. It may be nil.
 	FoundUnconfirmed map[manifest.Path]manifest.Entry `json:"-"`
@@ -70,6 +75,6 @@ func (st State) News(c manifest.Commit) []manifest.Committed {
 	}
 	return slices.DeleteFunc(slices.Clone(c.Changes), func(ch manifest.Committed) bool {
 		a, ok := st.Ancestors.Get(ch.Path)
-		return ok && a.Revision >= c.Revision
+		return ok && a.Revision >= c.Revision || st.Removed[ch.Path] >= c.Revision
 	})
 }

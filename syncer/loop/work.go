@@ -143,6 +143,8 @@ type pathRevision struct {
 	back     manifest.Revision // the first revision that a rollout took back with it; 0: none
 	setAside bool              // … without a verdict
 	repeats  bool              // this node tries or offers again what was taken back, and has not kept it
+
+	sentBefore bool // an earlier run has proposed it from this directory (State.Sent)
 }
 
 // views returns the three sides of the path and the revisions between them.

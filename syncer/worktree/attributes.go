@@ -22,6 +22,9 @@ func (t *Tree) linkTarget(root vfs.FS, p manifest.Path, target string) string {
 	return manifest.RelativeTarget(resolved, p, target)
 }
 
+// ownerAccess has the bits that the owner of a directory needs to change its entries.
+const ownerAccess = 0o300
+
 // writable runs a change of the directory that contains p. If the mode of that directory
 // forbids the change, writable gives the daemon the permission for that moment. So a
 // read-only directory can be filled after it was made.
@@ -30,15 +33,15 @@ func (a *applier) writable(p manifest.Path, change func() error) error {
 	if !errors.Is(refused, fs.ErrPermission) {
 		return refused
 	}
-	const needed = 0o300
 	dir := p.Dir()
 	st, err := a.fs.Lstat(dir)
-	if err != nil || dir == "" || st.Mode&needed == needed {
+	if err != nil || dir == "" || st.Mode&ownerAccess == ownerAccess {
 		return refused
 	}
 	a.t.dirsOpened.Add(1)
 	defer a.t.dirsClosed.Add(1)
-	if a.fs.Chmod(dir, st, st.Mode|needed) != nil {
+	a.journal.opened(dir, st.Mode)
+	if a.fs.Chmod(dir, st, st.Mode|ownerAccess) != nil {
 		return refused
 	}
 	return errors.Join(change(), a.fs.Chmod(dir, st, st.Mode))

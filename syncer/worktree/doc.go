@@ -22,7 +22,7 @@
 // attribute, and any other root in .gatesync/. New files are staged on the file
 // system of the root, beside the root where possible (see package vfs). The
 // records are one file in the data directory, with the buckets that record.go
-// names.
+// names. The journals lie beside it.
 //
 // # The files
 //
@@ -32,6 +32,7 @@
 // and conflicts.go keeps their content. root.go lends out the root, findroot.go
 // recognizes it, marker.go reads and writes its marker, and beat.go repairs that.
 // record.go, persist.go and codec.go save the records, and ahead.go reads them early.
+// journal.go, sentjournal.go, stepjournal.go and stepreplay.go have what a crash keeps from reaching the records.
 // target.go is for pushes, lister.go lists the tree for them and for scans, and arrived.go
 // takes in their large files. copy.go is for the directories that a tree moves between.
 package worktree

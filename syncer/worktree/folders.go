@@ -285,8 +285,18 @@ func (a *applier) placeFolder(f *stagedFolder) {
 
 // moveIn renames a staged folder into the tree. A directory needs write access to get another parent, so a read-only one
 // has that for this moment. Its mode is flushed with the rename, before anything is recorded.
-func (a *applier) moveIn(f *stagedFolder) error {
+func (a *applier) moveIn(f *stagedFolder) (err error) {
 	top := f.top()
+	stampInFolder := func(j *stepJob) loop.Stamp { return j.ancestor.Stamp }
+	a.journal.begun(moveProof{kind: stagedFolderLeft, staged: f.name, path: top}, f.jobs, stampInFolder)
+	defer func() {
+		if err == nil {
+			a.journal.moved()
+		} else {
+			a.journal.ended()
+		}
+	}()
+
 	place := func() error { return a.writable(top, func() error { return a.fs.PlaceFolder(f.name, top) }) }
 	refused := place()
 	if !errors.Is(refused, fs.ErrPermission) {
@@ -297,6 +307,7 @@ func (a *applier) moveIn(f *stagedFolder) error {
 	if err != nil || st.Mode&unix.S_IWUSR != 0 {
 		return refused
 	}
+	a.journal.opened(top, st.Mode)
 	if err := f.inside.fs.Chmod(top, st, st.Mode|unix.S_IWUSR); err != nil {
 		return err
 	}

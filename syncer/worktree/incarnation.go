@@ -32,7 +32,9 @@ func (t *Tree) dropOlderIncarnation(known recordState) (recordState, error) {
 
 // joinerMeta returns the metadata that marks a tree as a joiner's.
 func joinerMeta(aside bool) map[string][]byte {
-	m := map[string][]byte{metaJoiner: {1}, metaAside: nil, metaFollowed: nil, metaBegun: nil, metaReached: nil, metaUpgraded: nil}
+	m := map[string][]byte{
+		metaJoiner: {1}, metaAside: nil, metaFollowed: nil, metaBegun: nil, metaReached: nil, metaUpgraded: nil, metaRemoved: nil,
+	}
 	if aside {
 		m[metaAside] = []byte{1}
 	}

@@ -83,6 +83,7 @@ type applier struct {
 	arrived     Arrived
 	whole       map[manifest.Path]*wholeDir // the step at such a path stands for everything below it
 	folders     []*stagedFolder
+	journal     *stepJournal
 	isHidden    bool   // fs is a staged folder
 	isPlacing   bool   // the next group may be written meanwhile, and the kernel reports a failed write to only one syncfs
 	marker      string // marker of the root before the first step
@@ -176,6 +177,7 @@ func (a *applier) place(keepOld bool) []loop.StepResult {
 	defer a.returnRoot()
 
 	a.isPlacing = true
+	a.journal = a.t.beginStepJournal()
 	for i, j := range a.jobs {
 		if j.renamed != nil {
 			a.renameFolder(j.renamed)
@@ -252,6 +254,10 @@ func (a *applier) step(j *stepJob) {
 	if !a.mounted(j) {
 		return
 	}
+
+	a.journal.beginStep(j)
+	defer a.journal.ended(j)
+
 	switch j.step.Op {
 	case loop.PutFile, loop.PutSymlink:
 		err = a.put(j)
@@ -359,6 +365,9 @@ func (a *applier) finish() []loop.StepResult {
 			}
 		case j.outcome == loop.StepDone:
 			rec.Updates = append(rec.Updates, loop.Update{Path: j.step.Path, Ancestor: j.ancestor})
+			if j.step.Op == loop.Remove && !a.t.cfg.isTarget {
+				rec.removals = append(rec.removals, removal{j.step.Path, j.step.New.Revision})
+			}
 			// The step may have replaced an edit. A target has no history, and no command that would report it.
 			if j.conflict == "" && j.merge == nil && !j.step.Ordered && a.t.cfg.InHistory != nil {
 				rec.uncopied = append(rec.uncopied, &j.step)
@@ -367,7 +376,10 @@ func (a *applier) finish() []loop.StepResult {
 			rec.droppedConflicts = append(rec.droppedConflicts, j.conflict)
 		}
 	}
-	if a.t.persister.addAndWait(a.ctx, rec) != nil {
+
+	isSaved := a.t.persister.addAndWait(a.ctx, rec) == nil
+	a.journal.close(isSaved)
+	if !isSaved {
 		return nil
 	}
 	return a.results()

@@ -165,6 +165,9 @@ func (r *records) load(bootID string) (out recordState, err error) {
 		if out.state.Rewritten, err = readRewrites(tx.Bucket(bucketMeta), out.state.Ancestors); err != nil {
 			return err
 		}
+		if out.state.Removed, err = loadRemoved(tx.Bucket(bucketMeta), out.state); err != nil {
+			return err
+		}
 		return eachByPath(tx.Bucket(bucketNotes), "", decodeNote, func(p manifest.Path, n loop.Note) { out.state.Notes[p] = n })
 	})
 	if err == nil && r.fresh && !known && bootID != "" && !out.state.Lost { // a new file: no power cut has left anything to look at
@@ -311,6 +314,7 @@ type Job struct {
 	conflicts        []Conflict
 	droppedConflicts []string // ids
 	plan             []planEntry
+	removals         []removal
 	donePlans        []string     // staged names that are finished
 	uncopied         []*loop.Step // done without a saved copy
 	time             int64        // of these steps
@@ -326,6 +330,7 @@ func (j Job) write(tx *sealed.Tx) error {
 		}
 		if now != nil && string(now) != j.Marker { // the records belong to another root by now
 			j.Updates, j.Followed, j.firstCompared, j.Looked, j.Joined = nil, 0, nil, false, false
+			j.removals = nil
 		}
 	}
 	w := recordWriter{err: j.writeLostEdits(tx)}
@@ -352,6 +357,9 @@ func (j Job) write(tx *sealed.Tx) error {
 	}
 	if w.err != nil {
 		return w.err
+	}
+	if err := j.writeRemovals(meta); err != nil {
+		return err
 	}
 	return j.writeMeta(meta)
 }

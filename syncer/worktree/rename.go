@@ -82,6 +82,11 @@ func (a *applier) rename(old, next *stepJob) bool {
 		return false
 	}
 	h.closeIfUnleased()
+
+	oldStamp := func(*stepJob) loop.Stamp { return loop.Stamp{Ino: h.st.Ino, MTime: h.st.MTime, Racy: true} }
+	a.journal.begun(moveProof{kind: oldNameLeft, path: from.Path}, []*stepJob{old, next}, oldStamp)
+	defer a.journal.ended(old, next)
+
 	err = a.move(from.Path, to.Path)
 	if err != nil {
 		h.release()

@@ -37,7 +37,15 @@ func (a *applier) renameFolder(f *renamedFolder) {
 		return
 	}
 	found, isAsExpected := a.inspect(f)
-	if !isAsExpected || a.move(f.from, f.to) != nil {
+	if !isAsExpected {
+		return
+	}
+
+	foundFor := func(j *stepJob) foundPath { return found[f.from+j.step.Path[len(f.to):]] }
+	a.journal.begun(moveProof{kind: oldNameLeft, path: f.from}, f.jobs, func(j *stepJob) loop.Stamp { return foundFor(j).stamp })
+	defer a.journal.ended(f.jobs...)
+
+	if a.move(f.from, f.to) != nil {
 		return
 	}
 
@@ -61,7 +69,7 @@ func (a *applier) renameFolder(f *renamedFolder) {
 			continue
 		}
 
-		was := found[f.from+j.step.Path[len(f.to):]]
+		was := foundFor(j)
 		j.placedStat = was.st
 		a.done(j, was.stamp)
 	}

@@ -190,6 +190,11 @@ type Tree struct {
 	early      earlyFiles
 	accounts   accounts
 	aside      asideEdits
+	sent       sentJournal
+
+	// Only Open changes these two.
+	leftJournals []string // the journals of steps that earlier runs have left
+	hasReplayed  bool     // they have changed the records
 
 	neverMarked atomic.Bool            // the root has never had a marker of this node
 	noneDamaged atomic.Bool            // DamagedRecords has found no file
@@ -295,6 +300,9 @@ func (t *Tree) resume(known recordState) (out Opened, err error) {
 		return t.records.setMeta(map[string][]byte{metaMarker: []byte(made)})
 	}
 	t.root.onFound, t.root.restored = t.rooted, t.wasRestored
+	if err := t.findStepJournals(known.state); err != nil {
+		return out, err
+	}
 	found, err := t.FindRoot(context.Background(), t.prepareClusterWins())
 	switch {
 	case errors.Is(err, ErrRootLost):
@@ -303,11 +311,19 @@ func (t *Tree) resume(known recordState) (out Opened, err error) {
 		return out, err
 	default:
 		out.Found = &found
-		if found.Fresh { // the marker makes everything void that was known
-			if known, err = t.records.load(t.cfg.BootID); err != nil {
-				return out, err
-			}
+	}
+	if err := t.dropStepJournals(); err != nil { // the loop begins without their steps
+		return out, err
+	}
+
+	isFresh := out.Found != nil && found.Fresh // the marker makes everything void that was known
+	if isFresh || t.hasReplayed {
+		if known, err = t.records.load(t.cfg.BootID); err != nil {
+			return out, err
 		}
+	}
+	if known.state.Sent, err = t.readSent(knowsDisk(known.state)); err != nil {
+		return out, err
 	}
 	if err := t.forgetIgnored(known.state); err != nil {
 		return out, err

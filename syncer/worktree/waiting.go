@@ -154,6 +154,11 @@ func (t *Tree) prepareRoot(ctx context.Context, root vfs.FS, change rootChange) 
 			return err
 		}
 	}
+	if !other && len(t.leftJournals) > 0 {
+		if err := t.replaySteps(root); err != nil {
+			return err
+		}
+	}
 	return t.recoverStaging(ctx, root, other)
 }
 
