@@ -42,8 +42,6 @@ type backup struct {
 type restoredTree struct {
 	// files has what the restore has left at each path that it has changed, until a writer changes that path. nil: nothing.
 	files map[manifest.Path]*inode
-	// unseen is true if the daemon ran during the restore. Then a start of the gateway makes a deployment of the files that are not held yet.
-	unseen bool
 }
 
 // keptCommits implements loop.Config.History.
@@ -69,9 +67,6 @@ func (n *node) stopGateway(d time.Duration) {
 	n.w.after(d, func() {
 		n.w.trace("node %d: its gateway starts", n.index)
 		n.stopped = false
-		if n.restored.unseen {
-			maps.DeleteFunc(n.restored.files, func(p manifest.Path, _ *inode) bool { return n.saved.notes[p].Guard != loop.GuardRestored })
-		}
 	})
 }
 
@@ -111,7 +106,7 @@ func (n *node) takeBackup() backup {
 	return b
 }
 
-// restoreBackup puts a backup in place while the gateway or the daemon is stopped. Sometimes the power fails soon afterwards.
+// restoreBackup puts a backup in place, whether or not the gateway and the daemon run. Sometimes the power fails soon afterwards.
 func (n *node) restoreBackup(b backup) {
 	w := n.w
 	hasTree := !n.root.away && !n.root.bare
@@ -123,12 +118,14 @@ func (n *node) restoreBackup(b backup) {
 		n.crash(false)
 		w.after(w.some(3*time.Second), n.start)
 	}
-	n.stopGateway(time.Second + w.some(20*time.Second))
+	if w.chance(0.6) {
+		n.stopGateway(time.Second + w.some(20*time.Second))
+	}
 	w.trace("node %d: a backup is restored", n.index)
 	changed := n.unpack(b, w.chance(0.5))
 	n.reportChange(changed...)
 
-	n.restored = restoredTree{files: map[manifest.Path]*inode{}, unseen: n.alive}
+	n.restored = restoredTree{files: map[manifest.Path]*inode{}}
 	for _, p := range changed {
 		n.restored.files[p] = n.disk.at[p]
 	}

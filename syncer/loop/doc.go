@@ -96,5 +96,5 @@
 // the saves of a gateway (gatewaysaves.go), temporary names (tempnames.go), unfinished edits (drafts.go),
 // the old files of a failed file server (serverfailure.go), what has changed while the node was no member (nonmember.go),
 // and the files of a joiner that have no work yet (backlog.go).
-// oldfilesearch.go and oldfilehold.go tell a backup or an archive from edits.
+// oldfilesearch.go, oldfilerunning.go and oldfilehold.go tell a backup or an archive from edits.
 package loop

@@ -110,9 +110,10 @@ type Loop struct {
 	earlier   earlierRules
 	inquiry   inquiry
 	judged    map[manifest.Path]judgedEntry // by earlier inquiries, while the path has a work
-	previous  inquiry                       // the last one whose findings have passed while the gateway was stopped
-	lateLooks pathSet                       // the first scan has reported them, and they could not be read
-	deployed  pathSet                       // they have changed during `gatesync deploy`
+	previous  inquiry                       // the last one whose old files have passed, and may be the first of a restore
+	passedOld passedFindings
+	lateLooks pathSet // the first scan has reported them, and they could not be read
+	deployed  pathSet // they have changed during `gatesync deploy`
 	question  gatewayQuestion
 
 	// The paths that may differ.

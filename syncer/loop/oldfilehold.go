@@ -40,7 +40,8 @@ func (l *Loop) endInquiry(v oldfiles.Verdict) {
 	q, provenance := l.inquiry, v.Provenance
 	edits := q.editsBeside(v)
 	l.inquiry = inquiry{}
-	if q.phase == gatewayStopped && v.Awaits.IsRestore() && !provenance.Holds() {
+	mayContinue := q.phase == gatewayStopped || q.phase == gatewayRunning && !q.urgent
+	if mayContinue && v.Awaits.IsRestore() && !provenance.Holds() {
 		l.previous = q
 	}
 
@@ -133,7 +134,8 @@ func (l *Loop) awaitsInquiry(w *work) bool {
 	q := &l.inquiry
 	awaits := func(s oldfiles.Sequel) bool { return q.verdict != nil && q.verdict.Awaits == s }
 	awaitsArchive := awaits(oldfiles.RestOfArchive) && q.older > 0 || awaits(oldfiles.RestOfCopy)
-	if found, known := q.findings[w.path]; known && awaitsArchive {
+	awaitsRest := awaitsArchive || awaits(oldfiles.RestOfRestore) && q.phase == gatewayRunning
+	if found, known := q.findings[w.path]; known && awaitsRest {
 		return l.looksOld(w, found)
 	}
 	return q.phase != noInquiry

@@ -12,7 +12,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/oldfiles"
 )
 
-// This file collects what has changed while the daemon or the gateway was stopped, and lets package oldfiles judge it as a whole.
+// This file collects changes that may come from a backup or an archive, and lets package oldfiles judge them as a whole.
 // Edits wait meanwhile. oldfilehold.go carries the result out.
 
 const (
@@ -58,6 +58,7 @@ const (
 	daemonStarted               // the first scan reports what has changed since the last run
 	gatewayUnknown              // a file looks old, and the gateway is being asked
 	gatewayStopped
+	gatewayRunning // and a path has gone back (oldfilerunning.go)
 )
 
 // inquiry is one series of findings.
@@ -74,6 +75,9 @@ type inquiry struct {
 	verdict  *oldfiles.Verdict // nil: there are new findings
 	writing  bool              // oldfiles.Facts.Writing, as of that result
 	urgent   bool              // a command waits, or the gateway has started, so no more files will follow
+
+	hasGoneBack bool                            // see Loop.goesBack
+	passed      map[manifest.Path]passedFinding // just before it, beside a running gateway
 
 	othersAsked bool
 	others      *OtherTrees // nil until the answer
@@ -126,6 +130,7 @@ func (l *Loop) noteFinding(w *work, obs Observation) {
 	q.unlooked.drop(w.path)
 	late := l.lateLooks.has(w.path)
 	l.lateLooks.drop(w.path)
+	l.reopenIfAged(w, obs)
 	if !l.mayBeOld(w, obs) {
 		return
 	}
@@ -133,7 +138,11 @@ func (l *Loop) noteFinding(w *work, obs Observation) {
 	ancestor, _ := l.anc.Get(w.path)
 	found, changed := obs.finding(ancestor)
 	if q.phase == noInquiry {
-		if !changed || !l.looksOld(w, found) {
+		if !changed {
+			return
+		}
+		if !l.looksOld(w, found) {
+			l.notePassed(w.path, found)
 			return
 		}
 		l.beginInquiry(gatewayUnknown, l.view.Revision)
@@ -156,8 +165,15 @@ func (l *Loop) noteFinding(w *work, obs Observation) {
 	if found.Older() && !found.Rewritten() {
 		q.older++
 	}
-	if l.looksOld(w, found) {
-		q.verdict = nil
+	if !l.looksOld(w, found) {
+		return
+	}
+
+	q.verdict = nil
+	goesBack := (q.phase == gatewayUnknown || q.phase == gatewayRunning) && l.goesBack(w, found)
+	q.hasGoneBack = q.hasGoneBack || goesBack
+	continuesCopy := (goesBack || found.Rewritten()) && (!known || found.Is.Absent()) // a running program may change one file without end
+	if q.phase != gatewayRunning || continuesCopy {
 		q.last = l.now
 	}
 }
@@ -191,12 +207,14 @@ func (l *Loop) looksOld(w *work, f oldfiles.Finding) bool {
 // mayStillUnpack reports whether the root is from a new installation whose gateway has not been found running.
 func (l *Loop) mayStillUnpack() bool { return l.now.Sub(l.installed.takenAt) < installPause }
 
-// gatewayAnswered ends an inquiry if the gateway runs, because old files on a running gateway are a deployment.
+// gatewayAnswered continues an inquiry that has asked. The start of a gateway ends the wait for further files.
 func (l *Loop) gatewayAnswered(ev GatewayState) {
 	l.question.open = false
 	l.question.answered = true
 	if !ev.Stopped {
 		l.installed.takenAt = time.Time{}
+	}
+	if !ev.Stopped && l.previous.phase == gatewayStopped {
 		l.previous = inquiry{}
 	}
 
@@ -204,8 +222,8 @@ func (l *Loop) gatewayAnswered(ev GatewayState) {
 	case q.phase == gatewayUnknown && ev.Stopped:
 		q.phase = gatewayStopped
 	case q.phase == gatewayUnknown:
-		l.endInquiry(oldfiles.Verdict{})
-	case q.phase != noInquiry && !ev.Stopped:
+		l.foundGatewayRunning()
+	case q.phase != noInquiry && q.phase != gatewayRunning && !ev.Stopped:
 		q.urgent = true
 	}
 }
@@ -230,6 +248,8 @@ func (l *Loop) awaitTime(at time.Time) bool {
 
 // advanceInquiry ends the inquiry when its findings are complete.
 func (l *Loop) advanceInquiry() {
+	l.passedOld.sweep(l.now)
+
 	q := &l.inquiry
 	if q.phase == gatewayUnknown {
 		l.askGateway(askInterval)
@@ -250,18 +270,11 @@ func (l *Loop) advanceInquiry() {
 		q.verdict = new(l.judgeFindings())
 		l.wakeAfterInquiry()
 	}
-	var pause time.Duration
-	switch {
-	case q.urgent || l.now.Sub(q.begun) > unpackPause:
-		pause = 0
-	case q.verdict.Awaits == oldfiles.RestOfArchive, q.verdict.Awaits == oldfiles.RestOfCopy && q.phase == gatewayStopped:
-		pause = unpackPause
-	case q.verdict.Awaits == oldfiles.RestOfRestore && q.phase == gatewayStopped:
-		pause = restorePause
-	}
 
+	isOver := l.awaitTime(q.last.Add(q.pause(l.now)))
 	switch {
-	case !l.awaitTime(q.last.Add(pause)):
+	case !isOver && q.phase == gatewayRunning:
+	case !isOver:
 		l.askGateway(l.cfg.Settle)
 	case !q.verdict.Awaits.IsRestore() || q.others != nil:
 		l.endInquiry(*q.verdict)
@@ -269,6 +282,20 @@ func (l *Loop) advanceInquiry() {
 		q.othersAsked = true
 		l.emit(AskOtherTrees{})
 	}
+}
+
+// pause returns how long after the last finding more files may follow that change the verdict.
+func (q *inquiry) pause(now time.Time) time.Duration {
+	isWatched := q.phase != daemonStarted
+	switch awaits := q.verdict.Awaits; {
+	case q.urgent || now.Sub(q.begun) > unpackPause:
+		return 0
+	case awaits == oldfiles.RestOfArchive, awaits == oldfiles.RestOfCopy && isWatched:
+		return unpackPause
+	case awaits == oldfiles.RestOfRestore && isWatched:
+		return restorePause
+	}
+	return 0
 }
 
 func (l *Loop) otherTreesAnswered(ev OtherTrees) {
@@ -299,7 +326,12 @@ func (l *Loop) awaitFindings() bool {
 	if l.now.Sub(q.begun) >= l.cfg.Window { // a program may write without end
 		return true
 	}
-	quiet := q.urgent || l.awaitTime(q.last.Add(l.cfg.Settle))
+
+	gap := l.cfg.Settle
+	if q.phase == gatewayRunning {
+		gap = copyGap
+	}
+	quiet := q.urgent || l.awaitTime(q.last.Add(gap))
 	return quiet && (!l.works.stillLooking() || l.awaitTime(q.last.Add(l.cfg.Burst)))
 }
 
@@ -314,7 +346,7 @@ func (l *Loop) judgeFindings() oldfiles.Verdict {
 	findings := maps.Clone(l.previous.findings)
 	maps.Copy(findings, facts.Findings)
 	both := l.cfg.factsAbout(findings, l.anc, l.previous.had)
-	both.CheckedOutAt = facts.CheckedOutAt
+	both.CheckedOutAt, both.GatewayRuns = facts.CheckedOutAt, facts.GatewayRuns
 	if together := oldfiles.Decide(both); together.Provenance.Holds() {
 		return together
 	}
@@ -345,7 +377,12 @@ func (l *Loop) inquiryFacts() oldfiles.Facts {
 		return l.followsLog(p, f) || hidden || l.isLeftToMount(p)
 	})
 
-	facts := l.cfg.factsAbout(q.findings, l.anc, q.had)
+	var facts oldfiles.Facts
+	if q.phase == gatewayRunning {
+		facts = l.factsBesideGateway()
+	} else {
+		facts = l.cfg.factsAbout(q.findings, l.anc, q.had)
+	}
 	facts.HoldsRestored = len(l.noteSum().byGuard[GuardRestored]) > 0
 	facts.Writing = q.writing
 	if q.others != nil {
@@ -392,7 +429,7 @@ func (c Config) factsAbout(findings map[manifest.Path]oldfiles.Finding, ancestor
 		return oldfiles.Facts{}
 	}
 
-	facts := oldfiles.Facts{Findings: findings, HasStockFiles: c.OtherVersion != nil}
+	facts := oldfiles.Facts{Findings: findings, Self: c.Self, HasStockFiles: c.OtherVersion != nil}
 	facts.History = lists.Filter(c.History(), func(commit manifest.Commit) bool { return commit.Revision <= had })
 	for p, a := range ancestors.All {
 		if _, found := findings[p]; a.Entry.IsLeaf() && !found {

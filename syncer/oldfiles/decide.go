@@ -38,11 +38,14 @@ func (f Finding) Older() bool {
 	return f.Modified < f.WasModified
 }
 
-// Facts is what a node knows about the time in which its daemon or its gateway was stopped. Times are Unix nanoseconds, or 0.
+// Facts is what a node knows about some changes of its tree. Times are Unix nanoseconds, or 0.
 type Facts struct {
 	Findings  map[manifest.Path]Finding
 	Untouched []manifest.Path   // the files and links without a finding
 	History   []manifest.Commit // the kept revisions that the disk had, the oldest first
+	Self      string            // the id of this node
+
+	GatewayRuns bool // the daemon has seen the files come while the gateway was not known to be stopped
 
 	InstalledAt   int64 // when the tree of a new installation was filled whose gateway has not run since
 	HasStockFiles bool  // the product's archive brings files into this tree
@@ -103,6 +106,14 @@ const (
 // Decide judges all findings together.
 func Decide(f Facts) Verdict {
 	e := collect(f)
+	if f.GatewayRuns {
+		return e.besideRunningGateway(e.verdict())
+	}
+	return e.verdict()
+}
+
+// verdict judges the findings as if the gateway were stopped.
+func (e evidence) verdict() Verdict {
 	shown := slices.Concat(e.withOldTimes(), e.copiedBack(), e.goneBackTogether())
 	held := e.withRelated(shown)
 	deletes := slices.ContainsFunc(held, func(t trace) bool { return t.Is.Absent() }) // no archive does

@@ -14,6 +14,9 @@ type pathChange struct {
 	revision      manifest.Revision
 	time          int64
 	before, after manifest.Entry
+	missingSince  int64
+	editor        string // the node that has found the change in its tree; "" for a command
+	isFromHere    bool
 }
 
 // trace is a finding with the changes that it undoes, the newest first.
@@ -54,7 +57,7 @@ type evidence struct {
 }
 
 func collect(f Facts) evidence {
-	e := evidence{Facts: f, changes: changesIn(f.History), left: map[manifest.Digest]bool{}, arrived: map[manifest.Digest]bool{}}
+	e := evidence{Facts: f, changes: changesIn(f.History, f.Self), left: map[manifest.Digest]bool{}, arrived: map[manifest.Digest]bool{}}
 	for _, p := range slices.Sorted(maps.Keys(f.Findings)) {
 		t := trace{f.Findings[p], p, e.undoneBy(p, f.Findings[p].Is)}
 		switch {
@@ -82,12 +85,18 @@ func collect(f Facts) evidence {
 	return e
 }
 
-func changesIn(history []manifest.Commit) map[manifest.Path][]pathChange {
+func changesIn(history []manifest.Commit, self string) map[manifest.Path][]pathChange {
 	changes := map[manifest.Path][]pathChange{}
 	for _, commit := range slices.Backward(history) {
+		change := pathChange{revision: commit.Revision, time: commit.Time, isFromHere: commit.IsEditOf(self)}
+		if commit.Origin.Kind != manifest.FromAPI {
+			change.editor = commit.ID.Node
+		}
+
 		for _, c := range commit.Changes {
 			if commit.Origin != manifest.UntrackOrigin() && !sameContent(c.Old.Entry, c.New) { // otherwise the disks have kept the file
-				changes[c.Path] = append(changes[c.Path], pathChange{commit.Revision, commit.Time, c.Old.Entry, c.New})
+				change.before, change.after, change.missingSince = c.Old.Entry, c.New, c.MissingSince
+				changes[c.Path] = append(changes[c.Path], change)
 			}
 		}
 	}
