@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/transport/pair"
@@ -73,7 +74,8 @@ func (a *app) rejoinService(ctx context.Context, f *upFlags, cfg config.Config) 
 // joinAgain asks the listed members to admit the stopped node. A script may repeat `up`, so the secret undoes no removal.
 func (a *app) joinAgain(ctx context.Context, f *upFlags, cfg config.Config) (failures error) {
 	o := offline.JoinOptions{Token: f.token, Again: true, Unattended: true, KeepMember: true, Adopt: f.adopt, Version: a.Version}
-	o.Follower = f.observer
+	was, _ := datadir.Dir(a.dataDir).ReadNode() // the join reports a failure
+	o.Follower = f.observer || was.Follower && !was.Standby // an operator has made it an observer
 	if f.token == "" {
 		o.Secret = f.secret
 	}

@@ -64,16 +64,22 @@ func TreeAt(trees []config.Tree, path string) (config.Tree, bool) {
 }
 
 // SettingsFor returns the keys and values that give the hooks of a plan to those trees of a node that have none.
-// With complete, the trees also get the preset, and each hook that they lack.
+// With complete, the gateway's own trees also get its preset, and each hook that they lack. All other settings stay.
 func (p Plan) SettingsFor(trees []config.Tree, complete bool) (settings [][2]string) {
-	for _, want := range slices.Concat(p.Trees, p.certificateTrees(trees)) {
+	for _, want := range p.Trees {
 		have, ok := TreeAt(trees, want.Path)
 		lacks := have.Hooks.SharedWith == "" && slices.Contains([]string{have.Hooks.Check, have.Hooks.Apply, have.Hooks.Health}, "")
 		if ok && (!kinds.HasHooks(have) || complete && lacks) {
 			settings = append(settings, kinds.Additions(have, without(want, have.TurnedOff))...)
 		}
-		if ok && complete && have.Preset != want.Preset {
+		if ok && complete && want.Preset != "" && have.Preset != want.Preset {
 			settings = append(settings, [2]string{"trees." + have.Name + ".preset", want.Preset})
+		}
+	}
+
+	for _, want := range p.certificateTrees(trees) {
+		if have, ok := TreeAt(trees, want.Path); ok && !kinds.HasHooks(have) {
+			settings = append(settings, kinds.Additions(have, want)...)
 		}
 	}
 	return settings
