@@ -70,15 +70,30 @@ func (s *localService) Leave(ctx context.Context, req *pb.LeaveRequest) (*pb.Lea
 		}
 		res.Conflicts += uint64(conflicts)
 	}
-	if err := s.leave(ctx, req.GetForce()); err != nil {
+
+	mode := leaveIfNothingIsLost
+	if req.GetForce() {
+		mode = leaveAnyway
+	}
+	if err := s.leave(ctx, mode); err != nil {
 		return nil, err
 	}
 	time.AfterFunc(leftStopTimeout, s.cfg.Leaving.stop.Send)
 	return res, nil
 }
 
-// LeaveOnStop takes a node out of the cluster before its daemon stops. The node also leaves with
-// edits that cannot be committed, which stay in its tree.
+// leaveMode says what a node does about edits that only it has.
+type leaveMode uint8
+
+const (
+	leaveIfNothingIsLost leaveMode = iota // it stays as it is
+	leaveAnyway
+	// leaveAtStop gives up the vote in any case, because the daemon stops. With such edits the node stays a member,
+	// so the cluster reports it as missing, and its next start still treats them as edits.
+	leaveAtStop
+)
+
+// LeaveOnStop takes a node out of the cluster before its daemon stops, unless it has the only copy of an edit.
 func LeaveOnStop(ctx context.Context, cfg LocalConfig) error {
 	ctx, cancel := context.WithTimeout(ctx, leaveOnStopTimeout)
 	defer cancel()
@@ -89,11 +104,11 @@ func LeaveOnStop(ctx context.Context, cfg LocalConfig) error {
 			return err
 		}
 	}
-	return s.leave(ctx, true)
+	return s.leave(ctx, leaveAtStop)
 }
 
 // leave takes this node out of the cluster. After an error it is still a member.
-func (s *localService) leave(ctx context.Context, force bool) error {
+func (s *localService) leave(ctx context.Context, mode leaveMode) error {
 	l := s.cfg.Leaving
 	select {
 	case l.attempting <- struct{}{}:
@@ -108,6 +123,8 @@ func (s *localService) leave(ctx context.Context, force bool) error {
 	if err := s.checkLeaving(ctx); err != nil {
 		return err
 	}
+
+	force := mode != leaveIfNothingIsLost
 	l.departing.Store(force) // without force, edits may still prevent it, and the vote stays until that is known
 	settle := s.editCommitter(force)
 	if err := settle(ctx); err != nil {
@@ -121,6 +138,11 @@ func (s *localService) leave(ctx context.Context, force bool) error {
 	}
 	if err := settle(ctx); err != nil { // the gateway may have written meanwhile
 		return err
+	}
+	if mode == leaveAtStop {
+		if err := s.checkOnlyCopies(ctx); err != nil {
+			return err
+		}
 	}
 	if l.Save != nil {
 		if err := l.Save(); err != nil {
@@ -151,7 +173,11 @@ func (s *localService) editCommitter(force bool) func(context.Context) error {
 	failed := false
 	return func(ctx context.Context) error {
 		if !force {
-			if err := s.commitEdits(ctx); err != nil {
+			err := s.commitEdits(ctx)
+			if err == nil {
+				err = s.checkOnlyCopies(ctx)
+			}
+			if err != nil {
 				return refused("%v. This node stays a member; --force leaves without these changes", err)
 			}
 			return nil
@@ -161,7 +187,7 @@ func (s *localService) editCommitter(force bool) func(context.Context) error {
 			defer cancel()
 			if err := s.commitEdits(ctx); err != nil {
 				failed = true
-				s.cfg.Logger.Warn("leaving with changes that only this node has; they stay in its trees", "err", err)
+				s.cfg.Logger.Warn("some changes are not committed; they stay in this node's trees", "err", err)
 			}
 		}
 		return nil

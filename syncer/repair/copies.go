@@ -1,5 +1,7 @@
 package repair
 
+import "slices"
+
 // CopyReason says why content has become a saved copy. copyformat.go has the text as which it is stored and sent.
 // The zero value is no reason.
 type CopyReason struct {
@@ -62,6 +64,17 @@ func (r CopyReason) IsConflict() bool { return r.Source() == "" }
 
 // IsDiscarded reports whether the copy was saved only because a restore has discarded the file.
 func (r CopyReason) IsDiscarded() bool { return r == SavedByRestore.Reason() }
+
+// IsUnresolved reports whether the copy is an edit that no user and no setting has given up.
+func (r CopyReason) IsUnresolved() bool {
+	return r.IsConflict() || slices.Contains([]CopyCause{SavedFromFailedSave, SavedFromWriteBack, SavedByAbort, SavedHeldAtMove}, r.Cause)
+}
+
+// WasFound reports whether the node has found the file when it joined or started. That is mostly a stock file of the gateway,
+// which would replace the cluster's configuration on all nodes. So no advice offers to restore such a copy.
+func (r CopyReason) WasFound() bool {
+	return slices.Contains([]CopyCause{SavedAtJoin, SavedInTheWay, SavedAtStart}, r.Cause)
+}
 
 // Source is the command or the setting that has caused a routine copy. `conflicts` shows it.
 type Source string

@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/store/sealed"
 )
 
@@ -30,4 +31,10 @@ func (t *Tree) CountCopies() (all, routine int, err error) {
 	}
 	t.copies.Store(count)
 	return count.all, count.routine, nil
+}
+
+// UnresolvedCopies lists the saved copies of edits that no user or setting has given up, and that no revision has.
+func (t *Tree) UnresolvedCopies() ([]Conflict, error) {
+	all, err := t.Conflicts()
+	return lists.Filter(all, func(c Conflict) bool { return c.Why.IsUnresolved() && !t.inHistory(c.Path, c.Lost) }), err
 }

@@ -23,13 +23,17 @@ The files stay in place, and join tokens stay valid. The node stays out, also af
 boot, until you run "gatesync up" on it. As at a join, it then gets the cluster's files,
 and nothing that was changed here meanwhile reaches the others.
 
+The command fails while this node has the only copy of an edit: one that is held, cannot
+be committed, or has lost a conflict. Resolve or drop it first.
+
 Several nodes can leave at once. The last voter stays a member, and its command fails.
 
 For machines that never return, the setting "leave_on_stop" does the same on SIGTERM.
-With that setting, each start makes the node a member again.`,
+With that setting, each start makes the node a member again. A node with such an edit
+only gives up its vote, and stops as a member.`,
 		Example: "  gatesync leave",
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "leave even if some changes are held or cannot be committed")
+	cmd.Flags().BoolVar(&force, "force", false, "leave even if only this node has some edits")
 	boundedVar(cmd.Flags(), &timeout, time.Nanosecond, "timeout", "give up after this time, and stay a member")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		res, err := a.ask().Leave(cmd.Context(), &pb.LeaveRequest{Force: force, TimeoutNs: int64(timeout)})
