@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/status"
@@ -168,10 +169,23 @@ func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 			return []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), copyReason(x),
 				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))}
 		})
-		fmt.Fprintln(a.textErr(), a.advise(
-			"\n`gatesync conflicts show ID` prints the content; `conflicts restore ID` uses it on all nodes; `conflicts drop ID` deletes it"))
+		fmt.Fprintln(a.textErr(), a.advise(adviceForCopies(all)))
 		return a.printFacts(facts)
 	})
+}
+
+// adviceForCopies names the commands for some saved copies. It offers no file from before a join to the cluster.
+func adviceForCopies(all []*pb.Conflict) string {
+	const show, drop = "\n`gatesync conflicts show ID` prints the content; ", "`conflicts drop ID` deletes it"
+	const restore = "`conflicts restore ID` uses it on all nodes; "
+
+	switch lists.Count(all, func(x *pb.Conflict) bool { return repair.ParseCopyReason(x.GetWhy()).WasFound() }) {
+	case 0:
+		return show + restore + drop
+	case len(all):
+		return show + drop
+	}
+	return show + restore + drop + "\ndo not restore a copy with the reason join or cluster_wins unless it is your edit: it may be a stock file"
 }
 
 // savedCopies lists the saved copies of a node in the chosen trees.

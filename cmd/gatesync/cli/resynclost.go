@@ -5,7 +5,9 @@ import (
 	"io"
 
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/client"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/repair"
 )
 
 // jsonLostChange is a local change that has not won.
@@ -55,6 +57,8 @@ func retryOf(e *pb.LostEdit) string {
 		return fmt.Sprintf("if the change had no mistake, `gatesync revert %d` tries it again", e.GetBy())
 	case e.GetDeletion():
 		return "delete it again if it must go"
+	case e.GetCopy() != "" && repair.ParseCopyReason(e.GetWhy()).WasFound():
+		return client.ShowCopy(e.GetCopy())
 	case e.GetCopy() != "":
 		return fmt.Sprintf("`gatesync conflicts restore %s` tries it again", e.GetCopy())
 	}

@@ -164,6 +164,7 @@ func (a *app) showWait(ctx context.Context, res *pb.WaitResponse) error {
 	printOptional(a.textErr(), "not included, because a program has them open for writing:\n  %s\n", open)
 	lost := client.DescribeLost(res, pb.LostEdit_MENTION)
 	printOptional(a.textErr(), "the gateways do not run these earlier edits of this node:%s\n", a.advise(lost))
+	printOptional(a.textErr(), "the cluster's version has replaced these files of this node:%s\n", a.advise(client.DescribeFound(res)))
 	printOptional(a.textOut(), "it is applied by the targets %s\n", strings.Join(res.GetTargets(), ", "))
 	a.showSkipped(ctx, res.GetDead())
 	outOfService := a.showOutOfService(res)

@@ -47,6 +47,30 @@ func DescribeLost(res *pb.WaitResponse, severity pb.LostEdit_Severity) string {
 	return lines.String()
 }
 
+// DescribeFound lists the files that a join or a start has replaced, each on a new line. They are no edits.
+func DescribeFound(res *pb.WaitResponse) string {
+	var lines strings.Builder
+	found := lists.Filter(res.GetLost(), func(e *pb.LostEdit) bool { return e.GetSeverity() == pb.LostEdit_MENTION && isFoundFile(e) })
+	for i, e := range found {
+		if i == maxRefusalsShown {
+			return lines.String() + "\n  and others: see `gatesync conflicts`"
+		}
+
+		fmt.Fprintf(&lines, "\n  tree %s: %s: %s", e.GetTree(), nameOfLoss(e), e.GetWhy())
+		if e.GetCopy() != "" {
+			lines.WriteString("\n    " + ShowCopy(e.GetCopy()))
+		}
+	}
+	return lines.String()
+}
+
+func isFoundFile(e *pb.LostEdit) bool { return repair.ParseCopyReason(e.GetWhy()).WasFound() }
+
+// ShowCopy is the advice for a saved copy that must not be offered to the cluster.
+func ShowCopy(id string) string {
+	return fmt.Sprintf("`gatesync conflicts show %s` prints this node's earlier file", id)
+}
+
 // nameOfLoss names a lost edit. A file whose deletion was undone is there again, so it is not lost itself.
 func nameOfLoss(e *pb.LostEdit) string {
 	if e.GetDeletion() {
@@ -58,8 +82,9 @@ func nameOfLoss(e *pb.LostEdit) string {
 // lossesOf returns the lost edits of one severity. Those of one take-back are together.
 func lossesOf(res *pb.WaitResponse, severity pb.LostEdit_Severity) (losses [][]*pb.LostEdit) {
 	for _, e := range res.GetLost() {
-		discarded := severity == pb.LostEdit_MENTION && repair.ParseCopyReason(e.GetWhy()).IsDiscarded()
-		if e.GetSeverity() != severity || discarded {
+		reason := repair.ParseCopyReason(e.GetWhy())
+		isNoLoss := severity == pb.LostEdit_MENTION && (reason.IsDiscarded() || isFoundFile(e))
+		if e.GetSeverity() != severity || isNoLoss {
 			continue
 		}
 
@@ -93,6 +118,8 @@ func describeLoss(e *pb.LostEdit) (what, advice string) {
 		return "was undone", "delete it again if that is still needed; if you have moved it, the cluster's version is under the old name"
 	case e.GetCopy() == "":
 		return "was replaced by the cluster's version", "make the edit again if it is still needed"
+	case reason.WasFound():
+		return "was replaced by the cluster's version", ShowCopy(e.GetCopy())
 	case reason.Cause == repair.SavedOverwritten:
 		return "was overwritten by the gateway", restore
 	case reason.IsConflict():

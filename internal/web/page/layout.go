@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/internal/web/browse"
 	"github.com/gatesync/gatesync/internal/web/session"
 	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/repair"
 )
 
@@ -43,7 +44,7 @@ func Templates(markup string) *template.Template {
 		"link": link, "plain": plain, "ago": ago, "verb": verb, "rolloutLevel": rolloutLevel, "heldActions": pathActions,
 		"revision": revisionText, "unix": func(ns int64) time.Time { return time.Unix(0, ns) },
 		"role": diagnosis.RoleName, "revisions": diagnosis.Span,
-		"sections": diagnosis.Sections, "isConflict": isConflict, "copies": text.SavedCopies,
+		"sections": diagnosis.Sections, "isConflict": isConflict, "isOffered": isOffered, "copies": text.SavedCopies,
 		"tabs": tabs, "hasRun": hasRun, "sameText": strings.EqualFold,
 		"whole":  text.Path, // two long names may differ only in their middle
 		"exact":  func(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" },
@@ -107,3 +108,8 @@ func tabs(current string) []tab {
 
 // isConflict reports whether the reason that a node has sent for a saved copy is that of a conflict.
 func isConflict(why string) bool { return repair.ParseCopyReason(why).IsConflict() }
+
+// isOffered reports whether the page offers to use a saved copy on all nodes.
+func isOffered(c *pb.Conflict) bool {
+	return c.GetUnusable() == "" && !repair.ParseCopyReason(c.GetWhy()).WasFound()
+}
