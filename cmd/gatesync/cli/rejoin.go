@@ -75,7 +75,8 @@ func (a *app) rejoinService(ctx context.Context, f *upFlags, cfg config.Config) 
 func (a *app) joinAgain(ctx context.Context, f *upFlags, cfg config.Config) (failures error) {
 	o := offline.JoinOptions{Token: f.token, Again: true, Unattended: true, KeepMember: true, Adopt: f.adopt, Version: a.Version}
 	was, _ := datadir.Dir(a.dataDir).ReadNode() // the join reports a failure
-	o.Follower = f.observer || was.Follower && !was.Standby // an operator has made it an observer
+	isChosenObserver := was.Follower && !was.Standby
+	o.Follower = f.observer || isChosenObserver
 	if f.token == "" {
 		o.Secret = f.secret
 	}

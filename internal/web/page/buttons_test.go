@@ -25,16 +25,18 @@ func TestPageOffersOnlyActionsThatCanSucceed(t *testing.T) {
 		change           func(*fakeCluster)
 		link, has, lacks string
 	}{
-		"refused edit":      {held("check", repair.Reason{}), "/held?node=gw3", "Discard 1 held change on gw3", "/act/approve"},
-		"left by a restore": {held("check", repair.Reason{Left: true}), "/held?node=gw3", "/act/approve", "/act/retry"},
-		"first import":      {held("check", repair.Reason{Import: true}), "/held?node=gw3", "on gw3…", "restore?node=gw3&tree=server "},
-		"unconnected link":  {held("unlinked", repair.Reason{}), "/held?node=gw3", "/act/retry", "/act/restore"},
-		"conflict":          {asIs, "/conflicts?node=gw3", "Use on all nodes", "Restore"},
-		"copy of a join":    {joined, "/conflicts?node=gw3", "Use on all nodes", "lost to"},
-		"unusable, listed":  {unusable, "/conflicts?node=gw3", "/act/conflict-drop", "/act/conflict-restore"},
-		"unusable":          {unusable, "/conflict?node=gw3&id=a1", "it is read-only", "/act/conflict-restore"},
-		"changed since":     {asIs, "/revision?n=2", "A later revision", "/act/revert"},
-		"not changed since": {asIs, "/revision?n=3", "/act/revert", "A later revision"},
+		"refused edit":       {held("check", repair.Reason{}), "/held?node=gw3", "Discard 1 held change on gw3", "/act/approve"},
+		"left by a restore":  {held("check", repair.Reason{Left: true}), "/held?node=gw3", "/act/approve", "/act/retry"},
+		"first import":       {held("check", repair.Reason{Import: true}), "/held?node=gw3", "on gw3…", "restore?node=gw3&tree=server "},
+		"unconnected link":   {held("unlinked", repair.Reason{}), "/held?node=gw3", "/act/retry", "/act/restore"},
+		"conflict":           {asIs, "/conflicts?node=gw3", "Use on all nodes", "Restore"},
+		"copy of a join":     {joined, "/conflicts?node=gw3", "/act/conflict-drop", "lost to"},
+		"stock file, listed": {joined, "/conflicts?node=gw3", "/act/conflict-drop", "/act/conflict-restore"},
+		"stock file":         {joined, "/conflict?node=gw3&id=a1", "/act/conflict-drop", "/act/conflict-restore"},
+		"unusable, listed":   {unusable, "/conflicts?node=gw3", "/act/conflict-drop", "/act/conflict-restore"},
+		"unusable":           {unusable, "/conflict?node=gw3&id=a1", "it is read-only", "/act/conflict-restore"},
+		"changed since":      {asIs, "/revision?n=2", "A later revision", "/act/revert"},
+		"not changed since":  {asIs, "/revision?n=3", "/act/revert", "A later revision"},
 	} {
 		c := troubledCluster()
 		tc.change(c)
