@@ -42,6 +42,8 @@ type backup struct {
 type restoredTree struct {
 	// files has what the restore has left at each path that it has changed, until a writer changes that path. nil: nothing.
 	files map[manifest.Path]*inode
+	// isWatched is true if the daemon ran during the restore. Files that undo one change may then be a rollback.
+	isWatched bool
 }
 
 // keptCommits implements loop.Config.History.
@@ -125,7 +127,7 @@ func (n *node) restoreBackup(b backup) {
 	changed := n.unpack(b, w.chance(0.5))
 	n.reportChange(changed...)
 
-	n.restored = restoredTree{files: map[manifest.Path]*inode{}}
+	n.restored = restoredTree{files: map[manifest.Path]*inode{}, isWatched: n.alive}
 	for _, p := range changed {
 		n.restored.files[p] = n.disk.at[p]
 	}
@@ -203,10 +205,10 @@ func (n *node) spreadsBackup(c manifest.Change) bool {
 	return n.showsRestore()
 }
 
-// showsRestore reports whether restored files with old times undo several revisions that the disk had, and that the history has.
+// showsRestore reports whether restored files with old times undo several changes that the disk had, and that the history has.
 // syncer/DESIGN.md promises that such a tree is held.
 func (n *node) showsRestore() bool {
-	undone := map[manifest.Revision]bool{}
+	var undone []manifest.Commit // the first revision of each change
 	for _, commit := range n.keptCommits() {
 		for _, c := range commit.Changes {
 			i, agreed := n.restored.files[c.Path], n.saved.ancestors[c.Path]
@@ -216,8 +218,12 @@ func (n *node) showsRestore() bool {
 
 			goesBack := c.Old.Entry.SameContent(i.entry()) && i.stamp.MTime < agreed.Stamp.MTime
 			hadUpdate := agreed.Revision == commit.Revision && c.New.IsLeaf() && !c.New.SameContent(i.entry())
-			if goesBack && hadUpdate && !n.committed(c.Path).SameContent(i.entry()) {
-				undone[commit.Revision] = true
+			isOfEarlier := func(first manifest.Commit) bool {
+				wasWrittenByThen := first.ID.Node == commit.ID.Node && c.New.MTime <= first.Time
+				return first.Revision == commit.Revision || n.restored.isWatched && !n.stopped && wasWrittenByThen
+			}
+			if goesBack && hadUpdate && !n.committed(c.Path).SameContent(i.entry()) && !slices.ContainsFunc(undone, isOfEarlier) {
+				undone = append(undone, commit)
 			}
 		}
 	}
