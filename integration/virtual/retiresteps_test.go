@@ -30,6 +30,9 @@ func (s *session) retire(args []string) error {
 	}
 	s.oracle.begin(s.node, noDaemon)
 	res := s.node.Run(command...)
+	if res.Code != 0 && strings.Contains(res.Output, "saved edit") { // the machine keeps its disk, so its saved copies stay
+		res = s.node.Run("leave", "--force")
+	}
 	if s.output = res.Output; res.Code != 0 {
 		return fmt.Errorf("%s exits with %d: %s", how, res.Code, strings.TrimSpace(res.Output))
 	}

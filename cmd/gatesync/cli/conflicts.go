@@ -185,7 +185,7 @@ func adviceForCopies(all []*pb.Conflict) string {
 	case len(all):
 		return show + drop
 	}
-	return show + restore + drop + "\ndo not restore a copy with the reason join or cluster_wins unless it is your edit: it may be a stock file"
+	return show + restore + drop + "\na copy with the reason join or cluster_wins may be a stock file, which must not reach the other nodes"
 }
 
 // savedCopies lists the saved copies of a node in the chosen trees.
