@@ -169,7 +169,7 @@ func (r *restore) run() error {
 func (r *restore) comeBack(back *returning) {
 	w, n := r.world, back.node
 	n.w, w.nodes[n.index] = w, n
-	n.snap = nil
+	n.snap, n.journals = nil, journals{}
 	n.store.flush()
 	r.adoptPast(back)
 
@@ -270,5 +270,5 @@ func (s *savedState) rebase(to loop.Rebase) {
 	for p, n := range moved.Notes {
 		s.notes[p] = n
 	}
-	s.followed, s.reached = moved.Followed, 0
+	s.followed, s.reached, s.removed = moved.Followed, 0, nil
 }

@@ -56,6 +56,7 @@ func Rebase(file string, to loop.Rebase, copies []loop.Keep, now time.Time) (err
 		meta := tx.Bucket(bucketMeta)
 		w.set(meta, metaFollowed, binary.BigEndian.AppendUint64(nil, uint64(moved.Followed)))
 		w.set(meta, metaReached, nil)
+		w.set(meta, metaRemoved, nil)
 		w.set(meta, metaUpgraded, nil)
 		return w.err
 	})
