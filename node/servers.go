@@ -209,7 +209,7 @@ func (n *servers) localConfig() api.LocalConfig {
 		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,
 		Diverged: n.report.Diverged, CompareTarget: n.upkeep.Compare, LockAnswered: n.lockRuns.Answered,
 		Explain: n.explainer(), Settings: n.reportSettings, CheckSettings: n.settings.checkProposed, Drain: n.drain, Work: &n.work,
-		Rules: n.rulesService(), Leaving: n.leaving, Movers: n.movers(), Logger: n.logger, Idle: n.opts.DryRun,
+		Rules: n.rulesService(), Leaving: n.leaving, Dir: n.dir, Movers: n.movers(), Logger: n.logger, Idle: n.opts.DryRun,
 	}
 }
 

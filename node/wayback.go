@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"os"
 	"path"
 	"slices"
 	"time"
@@ -60,7 +59,7 @@ func (n *membership) awaitsCertificates(ctx context.Context) []string {
 
 func (n *replication) addLostLogStatus(s *status.Status) {
 	s.LostLogTrouble = n.wayBack.Trouble()
-	if _, err := os.Stat(n.dir.LostFiles()); err == nil {
+	if n.dir.HasLostFiles() {
 		s.LostFiles = n.dir.LostFiles()
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -92,19 +91,27 @@ func (w *world) livePhase(writers []*node) {
 	w.runFor(phaseTime)
 }
 
-// releaseNextVersion replaces the versions of an application by one with another name.
+// releaseNextVersion replaces the versions of an application by one with another name. Sometimes that takes two revisions.
 func (n *node) releaseNextVersion() {
-	for _, p := range n.disk.below("") {
-		if strings.HasPrefix(string(p), releaseName) {
-			n.removeAll(p)
-		}
-	}
+	earlier := lists.Filter(n.disk.below(""), isRelease)
 	text := n.w.text()
-	n.replace(manifest.Path(fmt.Sprint(releaseName, n.w.texts)), text)
+	next := manifest.Path(fmt.Sprint(releaseName, n.w.texts))
+
+	steps := []func(){
+		func() { n.replace(next, text) },
+		func() {
+			for _, p := range earlier {
+				n.removeAll(p)
+			}
+		},
+	}
+	first := n.w.rng.IntN(2)
+	steps[first]()
+	n.w.after(time.Duration(n.w.rng.IntN(2))*2*time.Second, n.whileRunning(steps[1-first]))
 }
 
 func claimsOfRelease(p manifest.Path, _ manifest.Entry) []string {
-	if strings.HasPrefix(string(p), releaseName) {
+	if isRelease(p) {
 		return []string{releaseName}
 	}
 	return nil
@@ -216,8 +223,8 @@ func (r *restore) repeatRevisions(back *returning) {
 		r.checkPlan(back, plan)
 		r.commitAgain(back.node, plan.Changes)
 	}
-	if plan.Returned != nil {
-		r.decide(&pb.Command{Do: &pb.Command_Remember{Remember: &pb.Remember{Times: []*pb.DecisionTime{plan.Returned}}}})
+	if len(plan.Returned) > 0 {
+		r.decide(&pb.Command{Do: &pb.Command_Remember{Remember: &pb.Remember{Times: plan.Returned}}})
 	}
 
 	lost.Times, lost.IsFinal = r.oracle.machine.Decisions().Times, true

@@ -78,11 +78,39 @@ func (r *restore) checkPlan(back *returning, plan recommit.Plan) {
 	}
 
 	r.checkVersions(now, plan.Changes)
+	r.checkKeepsAVersion(back, after)
+}
+
+// checkKeepsAVersion checks that an application which both logs have is still there after the lost revisions.
+func (r *restore) checkKeepsAVersion(back *returning, after func(manifest.Path) manifest.Entry) {
+	old, _ := back.old.View(treeName)
+	inOld, inPresent := releasesIn(old.Manifest), releasesIn(r.oracle.view().Manifest)
+
+	lost, _ := back.old.Since(treeName, r.shared)
+	all := slices.Clone(inPresent)
+	for _, c := range lost {
+		all = append(all, lists.Map(c.Changes, func(ch manifest.Committed) manifest.Path { return ch.Path })...)
+	}
+
+	isLeft := slices.ContainsFunc(all, func(p manifest.Path) bool { return isRelease(p) && after(p).IsLeaf() })
+	if len(inOld) > 0 && len(inPresent) > 0 && !isLeft {
+		r.fail("Gateway: node %d deletes %q without bringing %q", back.index, inPresent, inOld)
+	}
+}
+
+func isRelease(p manifest.Path) bool { return strings.HasPrefix(string(p), releaseName) }
+
+func releasesIn(tree *manifest.Manifest) (paths []manifest.Path) {
+	for p := range tree.All {
+		if isRelease(p) {
+			paths = append(paths, p)
+		}
+	}
+	return paths
 }
 
 // checkVersions checks that some changes add no version of the application beside one that later work has released.
 func (r *restore) checkVersions(now *manifest.Manifest, changes []manifest.Change) {
-	isRelease := func(p manifest.Path) bool { return strings.HasPrefix(string(p), releaseName) }
 	addsVersion := slices.ContainsFunc(changes, func(c manifest.Change) bool { return isRelease(c.Path) && c.Expect == 0 && c.New.IsLeaf() })
 
 	for _, c := range r.laterWork() {

@@ -166,7 +166,7 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 		Incarnation: uint64(s.cfg.Log.Incarnation()),
 		ClusterId:   clusterID, CertPem: certPEM, CaPem: caPEM, ClockNs: s.cfg.Now().UnixNano(),
 		Members: s.knownMembers(), Follower: member.GetFollower(), Rules: s.cfg.Rules(), Name: member.GetName(), Predecessor: replaced,
-		FormerWasKept: !s.cfg.Log.Removed(cluster.NodeID(req.GetFormer().GetId())) || s.isFromLaterBackup(req.GetFormer()),
+		FormerWasKept: !s.cfg.Log.Removed(cluster.NodeID(req.GetFormer().GetId())),
 	}
 	if s.cfg.RootAccess != nil {
 		res.RootAccess = s.cfg.RootAccess()

@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/base/work"
+	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/internal/members/peers"
 	"github.com/gatesync/gatesync/internal/rollout/handover"
@@ -84,6 +85,7 @@ type LocalConfig struct {
 	Explain       *Explainer
 	Drain         *Drain
 	Leaving       *Leaving
+	Dir           datadir.Dir
 	Movers        *relocate.Movers
 	Rules         *Rules
 	Router        *remote.Router // nil without a daemon

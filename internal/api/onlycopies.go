@@ -16,7 +16,7 @@ import (
 
 // checkOnlyCopies returns an error that names the edits which would be lost with this node's disk, or nil.
 func (s *localService) checkOnlyCopies(ctx context.Context) error {
-	var errs []error
+	errs := []error{s.checkLostLogs()}
 	for _, t := range s.cfg.Trees.All() {
 		edits, err := trees.Ask(ctx, t, s.findOnlyCopies)
 		if err == nil && len(edits) > 0 {
@@ -27,6 +27,19 @@ func (s *localService) checkOnlyCopies(ctx context.Context) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// checkLostLogs returns an error while only this node has something that the cluster has lost in a restore.
+func (s *localService) checkLostLogs() error {
+	if s.cfg.Dir.HasLostFiles() {
+		return fmt.Errorf("only this node has the changes in %s: copy those that you need, and delete that directory", s.cfg.Dir.LostFiles())
+	}
+
+	logs, err := s.cfg.Dir.LostLogs()
+	if len(logs) > 0 {
+		return errors.New("this node is still bringing back what the cluster has lost in a restore (see `gatesync status`)")
+	}
+	return err
 }
 
 func (s *localService) findOnlyCopies(ctx context.Context, t *trees.Tree) ([]string, error) {

@@ -17,8 +17,8 @@ import (
 
 // The extension of a lost log's file says what is left to do.
 const (
-	withChanges = ".changes"
-	onlyAccess  = ".access"
+	withChanges   = ".changes"
+	onlyDecisions = ".decisions"
 )
 
 // ErrUnreadableLog means that a log which the node gives up cannot tell what it had.
@@ -32,6 +32,12 @@ func (d Dir) lostLogsPath() string { return d.Path("lost-logs") }
 // LostFiles has the changes of a lost log that have not returned, for the trees that the node lacks.
 func (d Dir) LostFiles() string { return d.Path("lost-files") }
 
+// HasLostFiles reports whether that directory exists. It stays until an operator deletes it.
+func (d Dir) HasLostFiles() bool {
+	_, err := os.Stat(d.LostFiles())
+	return err == nil
+}
+
 // LostLogs lists the lost logs, the oldest first.
 func (d Dir) LostLogs() (logs []LostLog, err error) {
 	entries, err := os.ReadDir(d.lostLogsPath())
@@ -40,7 +46,7 @@ func (d Dir) LostLogs() (logs []LostLog, err error) {
 	}
 
 	for _, e := range entries {
-		if ext := filepath.Ext(e.Name()); ext == withChanges || ext == onlyAccess {
+		if ext := filepath.Ext(e.Name()); ext == withChanges || ext == onlyDecisions {
 			logs = append(logs, LostLog{filepath.Join(d.lostLogsPath(), e.Name())})
 		}
 	}
@@ -100,7 +106,7 @@ func (l LostLog) number() int {
 	return n
 }
 
-// HasChanges reports whether the log's revisions and settings have yet to return. Otherwise only its limits on access have.
+// HasChanges reports whether the log's revisions have yet to return. Otherwise only its decisions may have to.
 func (l LostLog) HasChanges() bool { return filepath.Ext(l.path) == withChanges }
 
 // Read returns the state. If the file is damaged, the error is a machine.ErrSnapshot.
@@ -117,7 +123,7 @@ func (l LostLog) Read() (*machine.Machine, error) {
 
 // EndChanges saves that each revision is committed again or saved, and that the records refer to the cluster's log.
 func (l *LostLog) EndChanges() error {
-	next := l.stem() + onlyAccess
+	next := l.stem() + onlyDecisions
 	if err := atomicfile.Rename(l.path, next); err != nil {
 		return err
 	}

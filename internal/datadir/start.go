@@ -114,10 +114,10 @@ func (d Dir) setAside(f *NodeFile, logger *slog.Logger) error {
 	return d.WriteNode(*f)
 }
 
-// giveUpForRecovery keeps of the log only whom it has kept out, because an operator has chosen the files.
+// giveUpForRecovery keeps only the decisions of the log, because an operator has chosen the files.
 // The cluster has to agree on the trees again. The caller saves f.
 func (d Dir) giveUpForRecovery(f *NodeFile) error {
-	if err := d.keepLostLog(d.Raft(), f.Cluster, onlyAccess); err != nil && !errors.Is(err, ErrUnreadableLog) {
+	if err := d.keepLostLog(d.Raft(), f.Cluster, onlyDecisions); err != nil && !errors.Is(err, ErrUnreadableLog) {
 		return err
 	}
 

@@ -55,14 +55,9 @@ func describeFormer(req *pb.JoinRequest, d datadir.Dir, o JoinOptions) {
 // retireFormer moves the former node of a data directory away, and notes in made what the new one takes over.
 // The new node brings back what only the former's log has, as after any other restore of a majority.
 func retireFormer(d datadir.Dir, cfg config.Config, old datadir.NodeFile, res *pb.JoinResponse, made *Made, o JoinOptions) error {
-	wasKept := res.GetFormerWasKept() || made.Replaced != ""
 	isSameIncarnation := uint64(old.CurrentIncarnation()) == res.GetIncarnation()
-	wasOutside := isSameIncarnation && made.Replaced == "" && (old.Left || !wasKept)
+	wasOutside := isSameIncarnation && made.Replaced == "" && (old.Left || !res.GetFormerWasKept())
 	made.wasOutside = wasOutside && !o.Adopt && !isBroken(d, cfg)
-
-	if !wasKept { // what a removed node has committed on its own is not the cluster's
-		return d.Retire(o.now())
-	}
 
 	if err := d.KeepLostLog(res.GetClusterId()); err != nil && !errors.Is(err, datadir.ErrUnreadableLog) {
 		return err

@@ -12,6 +12,7 @@ import (
 
 // After a restore, two states are compared without a common ancestor. That needs no help for removals, secrets and rules,
 // because the state keeps their past. An ended token, a removed target and a replaced CA leave no trace, so they get a time.
+// So does a revocation, because it also ends a secret that only the other state has.
 
 // maxDecisionTimes bounds DecisionTimes. The earliest ones go first.
 const maxDecisionTimes = 4096
@@ -22,6 +23,9 @@ type DecisionTimes map[string]int64
 
 // AuthoritySubject stands for the CA.
 const AuthoritySubject = "CA"
+
+// RevocationSubject stands for the end of all join secrets.
+const RevocationSubject = "revocation"
 
 const targetPrefix = "target "
 

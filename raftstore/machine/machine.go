@@ -98,6 +98,9 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 	case *pb.Command_PutMember:
 		return m.putMember(do.PutMember, cmd.GetTimeNs())
 	case *pb.Command_RemoveMember:
+		if do.RemoveMember.GetUntrusted() {
+			return m.noteDecision(RevocationSubject, cmd, m.removeMember(do.RemoveMember))
+		}
 		return m.removeMember(do.RemoveMember)
 	case *pb.Command_ForgetMember:
 		return m.forgetMember(do.ForgetMember)
@@ -112,7 +115,7 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 	case *pb.Command_PutSecret:
 		return m.putSecret(do.PutSecret, cmd.GetTimeNs())
 	case *pb.Command_RevokeSecrets:
-		return m.revokeSecrets()
+		return m.noteDecision(RevocationSubject, cmd, m.revokeSecrets())
 	case *pb.Command_PutTree:
 		return m.putTree(do.PutTree)
 	case *pb.Command_PutMemberTrees:

@@ -22,16 +22,21 @@ type Blobs interface {
 }
 
 var obstacleTexts = [...]string{
-	Replaced:       "later work has replaced one of its files or its application",
-	ContentIsGone:  "no member has all of its content",
-	NeedsEarlier:   "it builds on another one that has not",
-	NotConfirmed:   "its rollout had not ended",
-	HistoryIsShort: "the history no longer shows what was changed since",
-	StateWasWrong:  "this node's state was not the cluster's",
-	NotCommitted:   "the cluster has not accepted it",
+	Replaced:      "later work has replaced one of its files or its application",
+	ContentIsGone: "no member has all of its content",
+	NeedsEarlier:  "it builds on another one that has not",
+	NotConfirmed:  "its rollout had not ended",
+	NeedsOther:    "the revision with another version of its application has not",
+	WasUndone:     "a later one had undone it",
+	StateWasWrong: "this node's state was not the cluster's",
+	NotCommitted:  "the cluster has not accepted it",
 }
 
 func (c Copy) reason() repair.CopyReason {
+	if c.Why == HistoryIsShort { // the node may just have been away for long, so nothing says that the file is newer
+		return repair.SavedAtJoin.Reason()
+	}
+
 	detail := obstacleTexts[c.Why]
 	switch {
 	case c.WasDeleted:
@@ -40,6 +45,17 @@ func (c Copy) reason() repair.CopyReason {
 		detail += "; the content of this file is gone"
 	}
 	return repair.CopyReason{Cause: repair.SavedFromLostLog, Detail: detail}
+}
+
+// allFiles returns a copy of each file of a tree that the cluster lacks.
+func (n *Node) allFiles(old History, tree string) (copies []Copy) {
+	view, _ := old.View(tree)
+	for p, file := range view.Manifest.All {
+		if e := file.Entry; e.IsLeaf() {
+			copies = append(copies, Copy{Path: p, Entry: e, Why: NotCommitted, LacksContent: lacksContent(e, n.Blobs.Has)})
+		}
+	}
+	return copies
 }
 
 // export writes the copies of a tree into files, because a node without that tree has no saved copies.

@@ -16,7 +16,10 @@ import (
 // comparer is Comparison.Access or Comparison.Settings.
 type comparer func(Comparison) (next []*pb.Command, isDone bool)
 
-var errCAIsComing = errors.New("not all members that answer trust the newer CA yet")
+var (
+	errCAIsComing = errors.New("not all members that answer trust the newer CA yet")
+	errOldFormat  = errors.New("the log's format is too old: upgrade the members that `gatesync status` names")
+)
 
 func (n *Node) compare(old machine.Decisions) Comparison {
 	return Comparison{Old: old, Present: n.Log.Decisions(), Self: n.Self, Now: time.Now().UnixNano()}
@@ -45,7 +48,7 @@ func (n *Node) decide(ctx context.Context, old *machine.Machine, compare compare
 			}
 		}
 		if len(failures) == len(next) {
-			return errors.Join(failures...)
+			return failures[0]
 		}
 	}
 }
@@ -58,6 +61,10 @@ func (n *Node) repeat(ctx context.Context, cmd *pb.Command) (err error) {
 	case *pb.Command_PutAuthority:
 		if do.PutAuthority.Authority, err = n.withCrossCertificate(do.PutAuthority.GetAuthority()); err != nil {
 			return err
+		}
+	case *pb.Command_Remember, *pb.Command_PutTarget, *pb.Command_RemoveTarget:
+		if n.Log.Format() < machine.DecisionsFormat { // it would record no time, so the comparison would never end
+			return errOldFormat
 		}
 	case *pb.Command_DropAuthority:
 		if names := n.AwaitsCertificates(ctx); len(names) > 0 {

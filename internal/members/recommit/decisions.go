@@ -1,7 +1,6 @@
 package recommit
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -95,7 +94,7 @@ func (c Comparison) removedStrangers() []*pb.Command {
 	if len(strangers) == 0 {
 		return nil
 	}
-	return c.remember(&pb.Remember{Removed: firstRemembered(strangers)})
+	return []*pb.Command{remember(&pb.Remember{Removed: firstRemembered(strangers)})}
 }
 
 // unknownMembers lets the members return with their keys that have joined since the restored state.
@@ -109,7 +108,7 @@ func (c Comparison) unknownMembers() []*pb.Command {
 	if len(unknown) == 0 || wouldDropOthers {
 		return nil
 	}
-	return c.remember(&pb.Remember{Forgotten: firstRemembered(unknown)})
+	return []*pb.Command{remember(&pb.Remember{Forgotten: firstRemembered(unknown)})}
 }
 
 func (c Comparison) knownNodes() map[string]bool {
@@ -144,32 +143,7 @@ func (c Comparison) tokens() (next []*pb.Command) {
 	if len(uses) == 0 {
 		return next
 	}
-	return append(next, c.remember(&pb.Remember{Uses: firstRemembered(uses)})...)
-}
-
-// authority returns the next step towards the CA of the old log, and reports whether the cluster has come as far as that log.
-// The leader takes the step between the two. The CA is the same one and not a new one, so that the other intact members connect.
-func (c Comparison) authority() (next []*pb.Command, isReplaced bool) {
-	old, present := c.Old.Authorities, c.Present.Authorities
-	decidedAt := c.Old.Times[machine.AuthoritySubject]
-
-	isTrusted := func(ca *machine.Authority) bool {
-		return ca != nil && bytes.Equal(ca.Cert, c.Old.NewestCA.GetCertPem())
-	}
-	if c.Present.Times.Lacks(machine.AuthoritySubject, decidedAt) && !isTrusted(&present.Signing) && !isTrusted(present.Also) {
-		put := &pb.PutAuthority{Authority: c.Old.NewestCA}
-		return []*pb.Command{{TimeNs: decidedAt, Do: &pb.Command_PutAuthority{PutAuthority: put}}}, false
-	}
-
-	isDropMissing := old.Also == nil && present.Also != nil
-	switch {
-	case isDropMissing && present.Incoming:
-		return nil, present.Also.Fingerprint != old.Signing.Fingerprint
-	case isDropMissing && present.Signing.Fingerprint == old.Signing.Fingerprint:
-		drop := &pb.DropAuthority{Fingerprint: present.Also.Fingerprint}
-		return []*pb.Command{{Do: &pb.Command_DropAuthority{DropAuthority: drop}}}, false
-	}
-	return nil, true
+	return append(next, remember(&pb.Remember{Uses: firstRemembered(uses)}))
 }
 
 // trees adds the trees that are newer than the restored state.
@@ -187,10 +161,6 @@ func (c Comparison) knowsTree(name string) bool {
 
 // targets repeats the last decision on each target, unless the cluster has a later one. Removals come first, because they free addresses.
 func (c Comparison) targets() []*pb.Command {
-	if c.Present.Format < machine.DecisionsFormat { // it would record no time, so the comparison would never end
-		return nil
-	}
-
 	var removals, puts []*pb.Command
 	for _, name := range c.Old.Times.Targets() {
 		subject := machine.TargetSubject(name)
@@ -213,19 +183,13 @@ func (c Comparison) targets() []*pb.Command {
 			removal := &pb.RemoveTarget{Name: name}
 			removals = append(removals, &pb.Command{TimeNs: decidedAt, Do: &pb.Command_RemoveTarget{RemoveTarget: removal}})
 		default: // a member whose log has ended earlier must not add it
-			removals = append(removals, c.remember(&pb.Remember{Times: []*pb.DecisionTime{{Subject: subject, TimeNs: decidedAt}}})...)
+			removals = append(removals, remember(&pb.Remember{Times: []*pb.DecisionTime{{Subject: subject, TimeNs: decidedAt}}}))
 		}
 	}
 
 	return slices.Concat(removals, puts)
 }
 
-// remember returns no command for a log whose format lacks it.
-func (c Comparison) remember(r *pb.Remember) []*pb.Command {
-	if c.Present.Format < machine.DecisionsFormat {
-		return nil
-	}
-	return []*pb.Command{{Do: &pb.Command_Remember{Remember: r}}}
-}
+func remember(r *pb.Remember) *pb.Command { return &pb.Command{Do: &pb.Command_Remember{Remember: r}} }
 
 func firstRemembered[T any](all []T) []T { return all[:min(len(all), maxRemembered)] }

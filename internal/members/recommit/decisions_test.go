@@ -3,12 +3,14 @@ package recommit
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/transport"
 )
 
 // The simulator tries random decisions. These tests have the cases that it does not reach.
@@ -47,9 +49,6 @@ func TestWhichDecisionsReturn(t *testing.T) {
 			func(c *Comparison) { c.Present.Starts = start(pb.IncarnationStart_RECOVER, "gw4") }, nil,
 		},
 		"the old log is a test of a backup": {func(c *Comparison) { c.Old.Starts = start(pb.IncarnationStart_BACKUP, "gw3") }, nil},
-		"the restored members are not upgraded": {
-			func(c *Comparison) { c.Present.Format = machine.DecisionsFormat - 1 }, []string{"remove_member"},
-		},
 	} {
 		comparison := afterARemoval()
 		c.change(&comparison)
@@ -60,6 +59,25 @@ func TestWhichDecisionsReturn(t *testing.T) {
 			t.Errorf("%s: the commands are %q, want %q", name, got, c.want)
 		}
 	}
+}
+
+func TestWithoutTimesTheCertificatesTellTheNewerCA(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logs [2]machine.Decisions
+		for i := range logs {
+			cert, key, err := transport.NewCA("c-1")
+			if err != nil {
+				t.Fatal(err)
+			}
+			logs[i].NewestCA = &pb.Authority{CertPem: cert, KeyPem: key}
+			time.Sleep(time.Hour)
+		}
+
+		earlier, later := logs[0], logs[1]
+		if !(Comparison{Old: later, Present: earlier}).hasNewerCA() || (Comparison{Old: earlier, Present: later}).hasNewerCA() {
+			t.Error("want that only the later CA replaces the other")
+		}
+	})
 }
 
 func TestARemovedNodeRemovesItselfLast(t *testing.T) {
@@ -105,6 +123,7 @@ func TestSecretsAfterARestore(t *testing.T) {
 		"a revocation and a new secret":             {[]byte{revoke, 2}, nil, []byte{2}},
 		"the operator has set the new secret again": {[]byte{revoke, 2}, []byte{2}, []byte{2}},
 		"the operator has set another secret":       {[]byte{revoke, 2}, []byte{3}, []byte{3}},
+		"each log has one revocation":               {[]byte{revoke, 2}, []byte{revoke}, nil},
 		"the operator has revoked all since":        {[]byte{2}, []byte{revoke}, nil},
 	} {
 		old, present := logAfter(time.Minute, c.lost...), logAfter(time.Hour, c.later...)

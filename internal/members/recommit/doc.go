@@ -13,5 +13,5 @@
 // With `recover` and `restore-cluster`, an operator has chosen the state. Only what narrows the access returns there.
 //
 // Each step follows from the two states alone, so a crash or a second returning member repeats nothing.
-// decisions.go, secrets.go, rules.go, fork.go and plan.go are pure. Package node calls Run once for each start.
+// decide.go, files.go and copies.go carry out what the other files decide. Package node calls Run once for each start.
 package recommit

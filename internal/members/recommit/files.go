@@ -29,8 +29,10 @@ func (n *Node) returnTree(ctx context.Context, old *machine.Machine, tree machin
 	switch {
 	case n.Log.Ended(tree.Name, tree.ID):
 		return nil // the tree finds that by itself, and leaves its directory alone
-	case !isSameTree || n.compare(old.Decisions()).IsChosen():
-		return n.Record.ForgetTree(tree.Name, tree.Generation)
+	case n.compare(old.Decisions()).IsChosen(), !isSameTree && n.HasTree(tree.Name):
+		return n.Record.ForgetTree(tree.Name, tree.Generation) // the tree saves the files that only its disk has
+	case !isSameTree:
+		return n.export(tree.Name, n.allFiles(old, tree.Name))
 	}
 
 	lost := Lost{Tree: tree.Name, Old: old, Has: n.Blobs.Has, Claims: n.Claims(tree.Name)}
@@ -120,9 +122,11 @@ func (n *Node) commit(ctx context.Context, lost Lost) error {
 		}
 	}
 
-	if plan.Returned != nil && n.Log.Format() >= machine.DecisionsFormat {
-		remember := &pb.Remember{Times: []*pb.DecisionTime{plan.Returned}}
-		if err := machine.Commit(ctx, n.Log, commitTimeout, &pb.Command{Do: &pb.Command_Remember{Remember: remember}}); err != nil {
+	if n.Log.Format() < machine.DecisionsFormat {
+		return n.barrier(ctx)
+	}
+	for runs := range slices.Chunk(plan.Returned, maxRemembered) {
+		if err := machine.Commit(ctx, n.Log, commitTimeout, remember(&pb.Remember{Times: runs})); err != nil {
 			return err
 		}
 	}

@@ -26,14 +26,14 @@ type fork struct {
 	now    manifest.View
 	lost   []*lostRevision   // only the old log has them, the oldest first
 	later  []manifest.Commit // only the present log has them
-	// isNamed is true if the first lost revision is a commit, whose time tells this branch from any other.
-	isNamed bool
 }
 
 // lostRevision is a revision of the old log, or all those that it has trimmed.
 type lostRevision struct {
-	time    int64
+	time    int64 // 0 for the trimmed ones
+	number  manifest.Revision
 	changes []manifest.Committed
+	isUndo  bool     // it only brings back what its paths had before earlier lost revisions, as a take-back and a revert do
 	stays   Obstacle // why it does not return; zero if it does
 }
 
@@ -53,7 +53,7 @@ func findFork(old, present History, tree string) (f fork, ok bool) {
 		return fork{now: now, later: later, lost: []*lostRevision{{changes: kept, stays: HistoryIsShort}}}, true
 	}
 
-	f = fork{shared: shared, now: now, later: later, isNamed: true}
+	f = fork{shared: shared, now: now, later: later}
 	trimmed := max(old.Oldest(), 1) - 1
 	commits, _ := old.Since(tree, max(shared, trimmed))
 
@@ -63,12 +63,13 @@ func findFork(old, present History, tree string) (f fork, ok bool) {
 		if trimmed <= shared { // the same revisions have led to other files
 			first.stays = StateWasWrong
 		}
-		f.lost, f.isNamed = append(f.lost, first), false
+		f.lost = append(f.lost, first)
 	}
 
 	for _, c := range commits {
 		f.add(c, was.Rollout)
 	}
+	f.markUndos()
 	return f, true
 }
 
@@ -82,11 +83,23 @@ func (f *fork) add(c manifest.Commit, open *manifest.Rollout) {
 		return
 	}
 
-	r := &lostRevision{time: c.Time, changes: c.Changes}
+	r := &lostRevision{time: c.Time, number: c.Revision, changes: c.Changes}
 	if isInRollout := open != nil && c.Revision > open.Base && !c.IsBystander; isInRollout {
 		r.stays = NotConfirmed
 	}
 	f.lost = append(f.lost, r)
+}
+
+func (f *fork) markUndos() {
+	had := map[manifest.Path][]manifest.Entry{}
+	isNew := func(ch manifest.Committed) bool { return !slices.ContainsFunc(had[ch.Path], ch.New.Same) }
+
+	for _, r := range f.lost {
+		r.isUndo = !slices.ContainsFunc(r.changes, isNew)
+		for _, ch := range r.changes {
+			had[ch.Path] = append(had[ch.Path], ch.Old.Entry)
+		}
+	}
 }
 
 func differences(from, to *manifest.Manifest) (changes []manifest.Committed) {

@@ -1,7 +1,7 @@
 package recommit
 
 import (
-	"fmt"
+	"cmp"
 	"maps"
 	"slices"
 
@@ -19,6 +19,8 @@ const (
 	Replaced       Obstacle = iota + 1 // later work has changed one of its paths, or its application
 	ContentIsGone                      // no member that answers has one of its files
 	NeedsEarlier                       // it changes a path of an earlier revision that does not return
+	NeedsOther                         // it adds or removes a version of an application, and the revision with the other half does not return
+	WasUndone                          // a later revision that does not return has undone it
 	NotConfirmed                       // its rollout had not ended, and nothing would take it back
 	HistoryIsShort                     // the cluster cannot tell what was changed since the restore
 	StateWasWrong                      // the old state did not follow from its log
@@ -31,8 +33,8 @@ type Plan struct {
 	Shared  manifest.Revision // the last revision of both logs; 0 if that is unknown
 	Changes []manifest.Change // of all revisions that return, for one atomic changeset
 	Copies  []Copy            // in path order
-	// Returned tells members whose logs have ended earlier how far these revisions are back. It may be nil.
-	Returned *pb.DecisionTime
+	// Returned tells members whose logs have ended earlier which revisions are back.
+	Returned []*pb.DecisionTime
 }
 
 // Copy is a file of a revision that does not return.
@@ -63,7 +65,7 @@ func (l Lost) Plan() (plan Plan, ok bool) {
 	}
 
 	p := planner{Lost: l, fork: f, work: f.laterWork(l.Claims)}
-	p.open = f.lost[p.countReturned():]
+	p.open = p.withoutReturned()
 	p.keepReplaced()
 	for p.keepUnfit() {
 		// A revision that stays uncovers earlier versions, which may be unfit too.
@@ -84,38 +86,6 @@ type planner struct {
 	// The result of the last keepUnfit.
 	files   *manifest.Manifest              // the tree with the revisions that return
 	authors map[manifest.Path]*lostRevision // the last of them for each path
-}
-
-// subject names the branch of the old log among the times of the present one.
-func (p *planner) subject() string {
-	return fmt.Sprintf("revisions of %s since %d", p.Tree, p.lost[0].time)
-}
-
-// countReturned returns how many of the lost revisions are known to be back.
-func (p *planner) countReturned() int {
-	if !p.isNamed || len(p.lost) == 0 {
-		return 0
-	}
-	until, isKnown := p.Times[p.subject()]
-	if !isKnown {
-		return 0
-	}
-
-	if last := slices.IndexFunc(p.lost, func(r *lostRevision) bool { return r.time == until }); last >= 0 {
-		return last + 1
-	}
-	return len(p.lost) // a longer log has returned
-}
-
-func (p *planner) returned() *pb.DecisionTime {
-	count := slices.IndexFunc(p.open, func(r *lostRevision) bool { return r.stays != 0 })
-	if count < 0 {
-		count = len(p.open)
-	}
-	if count == 0 || !p.isNamed {
-		return nil
-	}
-	return &pb.DecisionTime{Subject: p.subject(), TimeNs: p.open[count-1].time}
 }
 
 // keepReplaced keeps the revisions back that would undo later work.
@@ -158,13 +128,75 @@ func (p *planner) keepUnfit() (hasFound bool) {
 		hasOrphans := !entry.IsDir() && p.files.HasChildren(path)
 
 		switch {
-		case !entry.SameContent(p.now.Manifest.Entry(path)) && p.lacksContent(entry):
+		case !entry.SameContent(p.now.Manifest.Entry(path)) && lacksContent(entry, p.Has):
 			r.stays, hasFound = ContentIsGone, true
 		case (lacksParent || hasOrphans) && r.stays == 0:
 			r.stays, hasFound = Replaced, true
 		}
 	}
+	return hasFound || p.keepUndone() || p.keepHalves()
+}
+
+// keepUndone keeps the revisions back whose undo stays, and reports whether it has found any.
+func (p *planner) keepUndone() (hasFound bool) {
+	for _, undo := range lists.Filter(p.open, func(r *lostRevision) bool { return r.isUndo && r.stays != 0 }) {
+		for _, ch := range undo.changes {
+			if r := p.authors[ch.Path]; r != nil && !p.files.Entry(ch.Path).Same(ch.New) {
+				r.stays, hasFound = WasUndone, true
+			}
+		}
+	}
 	return hasFound
+}
+
+// keepHalves keeps the revisions back that would leave an application with fewer or with more versions than both logs have.
+// That happens if a release took two revisions, and one of them stays. It reports whether it has found any.
+func (p *planner) keepHalves() (hasFound bool) {
+	if !slices.ContainsFunc(p.open, func(r *lostRevision) bool { return r.stays != 0 }) {
+		return false
+	}
+
+	last := map[manifest.Path]manifest.Entry{}
+	for _, r := range p.open {
+		for _, ch := range r.changes {
+			last[ch.Path] = ch.New
+		}
+	}
+
+	ofAll, ofReturning := map[string]int{}, map[string]int{}
+	for path, entry := range last {
+		p.countVersions(ofAll, path, entry)
+		p.countVersions(ofReturning, path, p.files.Entry(path))
+	}
+
+	for path, r := range p.authors {
+		own := map[string]int{}
+		p.countVersions(own, path, p.files.Entry(path))
+		for claim, change := range own {
+			removesTooMany := change < 0 && ofReturning[claim] < min(0, ofAll[claim])
+			addsTooMany := change > 0 && ofReturning[claim] > max(0, ofAll[claim])
+			if removesTooMany || addsTooMany {
+				r.stays, hasFound = NeedsOther, true
+			}
+		}
+	}
+	return hasFound
+}
+
+// countVersions counts one up for each claim of a path that an entry adds to the cluster's tree, and down if it removes the path.
+func (p *planner) countVersions(counts map[string]int, path manifest.Path, entry manifest.Entry) {
+	current := p.now.Manifest.Entry(path)
+	if current.Absent() == entry.Absent() {
+		return
+	}
+
+	change := 1
+	if entry.Absent() {
+		change = -1
+	}
+	for _, claim := range p.Claims(path, cmp.Or(entry, current)) {
+		counts[claim] += change
+	}
 }
 
 // applyReturning sets files and authors. It keeps the revisions back that build on one which stays.
@@ -193,8 +225,8 @@ func (p *planner) applyReturning() {
 	}
 }
 
-func (p *planner) lacksContent(e manifest.Entry) bool {
-	return e.HasContent() && e.Size > 0 && !p.Has(e.Digest)
+func lacksContent(e manifest.Entry, has func(manifest.Digest) bool) bool {
+	return e.HasContent() && e.Size > 0 && !has(e.Digest)
 }
 
 func (p *planner) changes() []manifest.Change {
@@ -244,5 +276,5 @@ func (p *planner) copyOf(ch manifest.Committed, inHistory []manifest.Entry) (c C
 	}
 
 	isKnown := current.SameContent(ch.New) || slices.ContainsFunc(inHistory, ch.New.SameContent)
-	return Copy{Path: ch.Path, Entry: ch.New, LacksContent: p.lacksContent(ch.New)}, !isKnown
+	return Copy{Path: ch.Path, Entry: ch.New, LacksContent: lacksContent(ch.New, p.Has)}, !isKnown
 }

@@ -103,22 +103,24 @@ func logWith(day int64, revisions string) *testLog {
 	return l
 }
 
+func applicationOf(p manifest.Path, _ manifest.Entry) []string {
+	application, _, _ := strings.Cut(string(p), "_")
+	return []string{application}
+}
+
 // bringBack carries out the plan for an old log, and returns its copies. No node has a content with the text "gone".
 func bringBack(t *testing.T, old, present *testLog, times machine.DecisionTimes) string {
 	t.Helper()
 	lost := Lost{
 		Tree: "t", Old: old, Present: present, Times: times,
-		Has: func(d manifest.Digest) bool { return d != fileWith("gone", 0).Digest },
-		Claims: func(p manifest.Path, _ manifest.Entry) []string {
-			application, _, _ := strings.Cut(string(p), "_")
-			return []string{application}
-		},
+		Has:    func(d manifest.Digest) bool { return d != fileWith("gone", 0).Digest },
+		Claims: applicationOf,
 	}
 
 	plan, _ := lost.Plan()
 	present.apply(Origin(), plan.Changes)
-	if plan.Returned != nil {
-		times[plan.Returned.GetSubject()] = plan.Returned.GetTimeNs()
+	for _, run := range plan.Returned {
+		times[run.GetSubject()] = run.GetTimeNs()
 	}
 
 	lost.IsFinal = true
@@ -154,6 +156,15 @@ func TestALostRevisionReturnsWholeOrBecomesCopies(t *testing.T) {
 		{"another version was added since", "shop_2=1", "shop_3=2", "a=0 b=0 shop_1=0 shop_3=2", "shop_2=1"},
 		{"the application was retired since", "shop_2=1 -shop_1", "-shop_1", "a=0 b=0", "shop_2=1"},
 
+		{"the old version was deleted afterwards", "shop_2=gone; -shop_1", "", "a=0 b=0 shop_1=0", "-shop_1 shop_2=gone"},
+		{"the old version was deleted before", "-shop_1; shop_2=gone", "", "a=0 b=0 shop_1=0", "-shop_1 shop_2=gone"},
+		{"the deletion of the old version stays", "shop_2=1; -shop_1 b=1", "b=2", "a=0 b=2 shop_1=0", "b=1 -shop_1 shop_2=1"},
+		{"an earlier release has arrived", "shop_2=1 -shop_1; shop_3=gone -shop_2", "", "a=0 b=0 shop_2=1", "-shop_2 shop_3=gone"},
+		{"another application was retired", "-shop_1; a=gone", "", "a=0 b=0", "a=gone"},
+
+		{"a take-back stays", "a=bad; b=bad; a=0 b=0", "b=2", "a=0 b=2 shop_1=0", ""},
+		{"a take-back to a lost version stays", "a=1; a=bad; b=bad; a=1 b=0", "b=2", "a=1 b=2 shop_1=0", ""},
+
 		{"both have made a directory", "d/ d/x=1", "d/ d/y=2", "a=0 b=0 d/x=1 d/y=2 shop_1=0", ""},
 		{"a file has taken the place of a directory", "d/; d/x=1 a=1", "d=2", "a=0 b=0 d=2 shop_1=0", "a=1 d/x=1"},
 	} {
@@ -172,12 +183,12 @@ func TestALostRevisionReturnsWholeOrBecomesCopies(t *testing.T) {
 }
 
 func TestTwoIntactMembersReturnInEitherOrder(t *testing.T) {
-	const noon = "a=1 tmp=1 -b"
+	const noon = "c=1; a=1 tmp=1 -b" // the first revision stays
 	for _, order := range [][]string{{noon, noon + "; a=2 -tmp"}, {noon + "; a=2 -tmp", noon}} {
 		present, times := logWith(20, "c=3"), machine.DecisionTimes{}
 		for _, lost := range order {
-			if copies := bringBack(t, logWith(10, lost), present, times); copies != "" {
-				t.Errorf("%q: %q has the copies %q, want none", order, lost, copies)
+			if copies := bringBack(t, logWith(10, lost), present, times); copies != "c=1" {
+				t.Errorf("%q: %q has the copies %q, want c=1", order, lost, copies)
 			}
 		}
 		if got, want := present.list(), "a=2 c=3 shop_1=0"; got != want {
@@ -228,7 +239,7 @@ func TestAnIgnoredFileDoesNotReturn(t *testing.T) {
 
 func TestWhatTheClusterRefusesBecomesCopies(t *testing.T) {
 	hasAll := func(manifest.Digest) bool { return true }
-	lost := Lost{Tree: "t", Old: logWith(10, "a=1; c=1"), Present: logWith(20, ""), Has: hasAll, IsFinal: true}
+	lost := Lost{Tree: "t", Old: logWith(10, "a=1; c=1"), Present: logWith(20, ""), Has: hasAll, Claims: applicationOf, IsFinal: true}
 	plan, _ := lost.Plan()
 
 	got := map[manifest.Path]Obstacle{}

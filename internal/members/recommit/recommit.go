@@ -84,7 +84,7 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	for _, lost := range logs {
-		if err := n.insist(ctx, func() error { return n.returnAccess(ctx, lost) }); err != nil {
+		if err := n.insist(ctx, func() error { return n.returnDecisions(ctx, lost) }); err != nil {
 			return err
 		}
 	}
@@ -109,10 +109,8 @@ func (n *Node) returnChanges(ctx context.Context, lost *datadir.LostLog) error {
 		return err
 	}
 
-	for _, compare := range []comparer{Comparison.Access, Comparison.Settings} {
-		if err := n.retry(ctx, func() error { return n.decide(ctx, old, compare) }); err != nil && ctx.Err() == nil {
-			n.Logger.Error("cannot repeat a decision that only this node's old log has", "err", err)
-		}
+	if err := n.decideAll(ctx, old); err != nil && ctx.Err() == nil {
+		n.Logger.Error("cannot repeat a decision that only this node's old log has", "err", err)
 	}
 
 	for _, tree := range old.Trees() {
@@ -126,8 +124,8 @@ func (n *Node) returnChanges(ctx context.Context, lost *datadir.LostLog) error {
 	return lost.EndChanges()
 }
 
-// returnAccess ends the work on a lost log once the cluster lets nobody in whom that log has kept out.
-func (n *Node) returnAccess(ctx context.Context, lost datadir.LostLog) error {
+// returnDecisions ends the work on a lost log once the cluster has all its decisions.
+func (n *Node) returnDecisions(ctx context.Context, lost datadir.LostLog) error {
 	old, err := lost.Read()
 	if errors.Is(err, machine.ErrSnapshot) {
 		return lost.Remove()
@@ -136,10 +134,18 @@ func (n *Node) returnAccess(ctx context.Context, lost datadir.LostLog) error {
 		return err
 	}
 
-	if err := n.retry(ctx, func() error { return n.decide(ctx, old, Comparison.Access) }); err != nil {
+	if err := n.decideAll(ctx, old); err != nil {
 		return err
 	}
 	return lost.Remove()
+}
+
+// decideAll tries the settings even if a limit on access cannot return yet.
+func (n *Node) decideAll(ctx context.Context, old *machine.Machine) error {
+	return n.retry(ctx, func() error {
+		ofAccess := n.decide(ctx, old, Comparison.Access)
+		return errors.Join(ofAccess, n.decide(ctx, old, Comparison.Settings))
+	})
 }
 
 // retry repeats an attempt for a while. Failures without a quorum do not count.

@@ -17,7 +17,8 @@ func (c Comparison) secrets() []*pb.Command {
 	// A revocation would also end a secret that was set since, and for good.
 	isRevocationLost := current == nil && old.GetRevocations() > present.GetRevocations()
 	if isRevocationLost || isRevoked(old, current) {
-		return []*pb.Command{{Do: &pb.Command_RevokeSecrets{RevokeSecrets: &pb.RevokeSecrets{}}}}
+		revokedAt := max(c.Old.Times[machine.RevocationSubject], 1) // the present time would also keep the old log's later secret out
+		return []*pb.Command{{TimeNs: revokedAt, Do: &pb.Command_RevokeSecrets{RevokeSecrets: &pb.RevokeSecrets{}}}}
 	}
 
 	newest := c.newestSecret()
@@ -42,7 +43,8 @@ func (c Comparison) newestSecret() *pb.StoredSecret {
 	old, present := c.Old.Secrets, c.Present.Secrets
 	lost, current := currentSecret(old), currentSecret(present)
 
-	isRevokedSince := isRevoked(present, lost) || present.GetRevocations() > old.GetRevocations()
+	hasLaterRevocation := c.Present.Times[machine.RevocationSubject] > lost.GetSetNs() || present.GetRevocations() > old.GetRevocations()
+	isRevokedSince := isRevoked(present, lost) || hasLaterRevocation
 	isNewer := lost.GetSetNs() > current.GetSetNs() && !bytes.Equal(lost.GetJoinKey(), current.GetJoinKey())
 	if isNewer && !isRevokedSince {
 		return lost

@@ -60,8 +60,8 @@ const (
 	// its state differs from the cluster's and is [being rebuilt](../troubleshooting.md#a-node-has-diverged)
 	// Remedy: Wait. Then look at `gatesync conflicts` for files that only this node had.
 	Diverged Code = "diverged"
-	// after [a restore of several machines](../maintenance.md#restore-several-machines), it cannot repeat a removal or replace the CA again
-	// Remedy: End the cause that the finding names, such as a member that is down.
+	// after [a restore of several machines](../maintenance.md#restore-several-machines), it cannot repeat a decision, such as a removal
+	// Remedy: End the cause that the finding names. Or give up: delete `lost-logs/*.decisions` in its data directory, and restart it.
 	RestoreUnfinished Code = "restore-unfinished"
 	// it has changes that [a restore](../maintenance.md#restore-several-machines) has lost, and lacks their tree, as a witness does
 	// Remedy: Copy what you need from the directory that the finding names, and delete it.
