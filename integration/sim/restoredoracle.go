@@ -166,6 +166,10 @@ type offlineEdit struct {
 
 // editWhileDown changes, deletes or writes again a path of the lost revisions on which that disk and the cluster agree.
 func (r *restore) editWhileDown(back *returning) offlineEdit {
+	if back.disk.at["keep"] == nil { // its gateway has emptied the tree, so the guard holds deletions
+		return offlineEdit{}
+	}
+
 	lost, _ := back.old.Since(treeName, r.shared)
 	now := r.oracle.view().Manifest
 
