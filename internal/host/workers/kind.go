@@ -42,6 +42,9 @@ type Reloads struct {
 	KeepsOldWorkers bool
 	// LosesSignals is set if a master that is not ready ignores the signal, instead of acting on it later.
 	LosesSignals bool
+	// StartsInWorker is set if a new child may read the files and open the ports itself. It is a worker only after that,
+	// and its exit before that is the failure of the reload.
+	StartsInWorker bool
 }
 
 // Command is what a gateway's own reload command says about the master. One of the fields is set.

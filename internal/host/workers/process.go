@@ -114,8 +114,11 @@ func (p Process) Children() []Process {
 
 // Handles reports whether the process has a handler for a signal, and does not block it.
 func (p Process) Handles(signal syscall.Signal) bool {
-	return p.hasSignal("SigCgt", signal) && !p.Blocks(signal)
+	return p.Catches(signal) && !p.Blocks(signal)
 }
+
+// Catches reports whether the process has a handler for a signal.
+func (p Process) Catches(signal syscall.Signal) bool { return p.hasSignal("SigCgt", signal) }
 
 // Blocks reports whether the process blocks a signal.
 func (p Process) Blocks(signal syscall.Signal) bool { return p.hasSignal("SigBlk", signal) }

@@ -3,6 +3,7 @@ package workers
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/await"
@@ -13,7 +14,6 @@ const (
 	pollInterval = 5 * time.Millisecond
 	// handoverTimeout is how long new workers must live if old ones stay. An old worker may
 	// finish its connections, and /proc does not show other users that it accepts no new ones.
-	// A new worker that cannot open a port may exit only after two seconds.
 	handoverTimeout = 2400 * time.Millisecond
 	// readyTimeout bounds the wait for the end of an earlier reload.
 	readyTimeout = 3 * time.Second
@@ -96,11 +96,22 @@ func (w *Watch) workers() []Process {
 	return lists.Filter(w.master.Children(), func(p Process) bool { return p.name == w.master.name && w.kind.IsWorker(p) })
 }
 
-// Await waits until the master has replaced its workers, or a new master runs. It returns an error
-// if neither begins within the timeout. certain is true if no old worker accepts connections any more.
+// isStarting reports whether the master has a new child that accepts no connections yet. Some masters leave it to that child
+// to read the files and to open the ports.
+func (w *Watch) isStarting() bool {
+	if w.kind == nil || !w.kind.Reloads().StartsInWorker {
+		return false
+	}
+	isStarting := func(p Process) bool { return p.name == w.master.name && !w.old[p.id] && !w.kind.IsWorker(p) }
+	return slices.ContainsFunc(w.master.Children(), isStarting)
+}
+
+// Await waits until the master has replaced its workers, or a new master runs. It returns an error if the reload fails,
+// or if neither begins within the timeout. certain is true if no old worker accepts connections any more.
 func (w *Watch) Await(ctx context.Context, timeout time.Duration) (certain bool, err error) {
 	keepsOld := w.kind != nil && w.kind.Reloads().KeepsOldWorkers
 	begun, firstSeen := time.Now(), map[id]time.Time{}
+	hasTried := false
 	for {
 		master, alive := w.master.proc.readProcess(w.master.pid)
 		alive = alive && master.id == w.master.id
@@ -109,25 +120,37 @@ func (w *Watch) Await(ctx context.Context, timeout time.Duration) (certain bool,
 				return false, nil
 			}
 		}
+
+		isStarting := w.isStarting() // before the count, which then has a child that has just become a worker
 		old, fresh, settled := w.count(firstSeen)
-		switch waited := time.Since(begun); {
-		case fresh > 0 && old == 0 && w.ready():
+		isReady, waited := w.ready(), time.Since(begun)
+		hasTried = hasTried || isStarting
+		hasGivenUp := hasTried && !isStarting && fresh == 0 && isReady
+		makesProgress := fresh > 0 || isStarting || alive && master.busy
+
+		switch {
+		case fresh > 0 && old == 0 && isReady:
 			return true, nil
-		case !keepsOld && waited < timeout && !w.ready(): // the new workers may be those of somebody else's reload
-		case settled:
-			return keepsOld && w.ready(), nil
-		case waited < timeout, waited < maxBusyFactor*timeout+handoverTimeout && (fresh > 0 || alive && master.busy):
+		case hasGivenUp:
+			return false, w.errKeepsOld("has failed to reload")
+		case !keepsOld && waited < timeout && !isReady: // the new workers may be those of somebody else's reload
+		case settled && (isReady || !keepsOld):
+			return keepsOld, nil
+		case waited < timeout, waited < maxBusyFactor*timeout+handoverTimeout && makesProgress:
 		case !alive:
 			return false, fmt.Errorf("%s (process %d) has exited during the reload: see its log", w.master.name, w.master.pid)
 		default:
-			return false, fmt.Errorf("%s (process %d) has not reloaded within %s and keeps its old workers: "+
-				"see its log; a port may be in use, or the change may need a restart",
-				w.master.name, w.master.pid, timeout)
+			return false, w.errKeepsOld("has not reloaded within " + timeout.String())
 		}
 		if err := await.For(ctx, max(pollInterval, time.Since(begun)/100)); err != nil {
 			return false, err
 		}
 	}
+}
+
+func (w *Watch) errKeepsOld(what string) error {
+	return fmt.Errorf("%s (process %d) %s and keeps its old workers: see its log; a port may be in use, or the change may need a restart",
+		w.master.name, w.master.pid, what)
 }
 
 // count counts the old and the new workers, and notes when it first saw each new one. settled is

@@ -13,6 +13,9 @@
 //   - A directory after -f stands for its files *.cfg. (gateways.TestHAProxy)
 //   - HAProxy also reads the files that its keywords name, and keys and OCSP answers beside a certificate. Lua code may
 //     read any file. It reads nothing between reloads. (no test on the real program; kinds.TestReadsAny has the rules)
+//   - A job on each machine saves an OCSP answer in NAME.ocsp, and hands it over through the socket. HAProxy accepts that only
+//     if it has loaded such a file, so a new machine needs one. (no test on the real program; loop has the rules)
+//   - The files of server-state-file and stats-file have the state of one machine. HAProxy starts without them.
 //
 // # Its test (check.go)
 //
@@ -23,7 +26,9 @@
 //
 //   - A master reloads on SIGUSR2, and loses a signal that comes during a reload. After a good reload it has a new
 //     worker. (workers.TestReloadOfRealGateways)
-//   - From version 3.1, a new worker that cannot open a port exits after two seconds. Package workers waits longer.
+//   - Up to version 3.0 the master reads the files and opens the ports. From 3.1 on its new child does, and exits if that fails.
+//     In all versions, a process handles SIGTTOU only once its ports are open. (workers.TestAChildThatStillStartsIsNoReload
+//     has the rules; TestReloadOfRealGateways shows them on the haproxy that is first in PATH)
 //   - Without a master, a new process takes over with -sf, and its exit code is the result.
 //
 // # What can be asked (sites.go, conditions.go, access.go, package webprobe)

@@ -11,7 +11,7 @@ import (
 
 // Reloads implements workers.Kind. An old worker finishes its connections.
 func (Gateway) Reloads() workers.Reloads {
-	return workers.Reloads{Signal: syscall.SIGUSR2, KeepsOldWorkers: true, LosesSignals: true}
+	return workers.Reloads{Signal: syscall.SIGUSR2, KeepsOldWorkers: true, LosesSignals: true, StartsInWorker: true}
 }
 
 // isFirst reports whether a process is HAProxy, and no child of it.
@@ -29,11 +29,15 @@ func (g Gateway) IsMain(p workers.Process) bool {
 	return g.isFirst(p) && !slices.Contains(strings.Fields(p.CommandLine()), "-c")
 }
 
-// IsWorker reports true, because all workers have the same title.
-func (Gateway) IsWorker(workers.Process) bool { return true }
+// IsWorker reports whether a child has opened its ports. Only then does HAProxy install the handler that pauses them.
+func (Gateway) IsWorker(child workers.Process) bool { return child.Catches(syscall.SIGTTOU) }
 
-// IsReady reports false during a start or a reload, because the master would lose the signal then.
-func (Gateway) IsReady(master workers.Process) bool { return master.Handles(syscall.SIGUSR2) }
+// IsReady reports false during a start or a reload. The master blocks its signals until it has the result.
+// The first releases of 3.1 and 3.2 do not, so each child must also have unblocked its own. It does that right before it reports success.
+func (g Gateway) IsReady(master workers.Process) bool {
+	isStarting := func(child workers.Process) bool { return child.Name() == g.Name() && !child.Handles(syscall.SIGTTOU) }
+	return master.Handles(syscall.SIGUSR2) && !slices.ContainsFunc(master.Children(), isStarting)
+}
 
 // MainFile implements workers.Kind.
 func (Gateway) MainFile(test []string) string { return workers.NamedFile(test) }
