@@ -45,7 +45,7 @@ type releaseWay struct {
 }
 
 func releaseWays() []releaseWay {
-	stock, short := tomcatSetUp{poll: 10 * time.Second}, tomcatSetUp{poll: time.Second, host: ofPollFlag}
+	stock, short := tomcatSetUp{poll: 10 * time.Second}, tomcatSetUp{poll: time.Second, host: failsWithServlet}
 	versions := tomcatSetUp{poll: time.Second, host: takesVersions}
 	asVersion := func(f *tomcatFarm, app webApp) { f.expectVersionReleased(app) }
 	publishVersion := func(f *tomcatFarm, app webApp) (string, int) { return f.publishVersion(f.gw1, app) }

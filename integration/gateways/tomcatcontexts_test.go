@@ -1,10 +1,15 @@
 package gateways
 
 import (
+	"errors"
+	"fmt"
+	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // This file has Tomcats whose contexts have settings of their own.
@@ -89,5 +94,95 @@ func TestAFailedServletIsRefusedWhereverItIsLogged(t *testing.T) {
 	good := webApp{file: "shop.war", version: 4, descriptor: servlet("Lifecycle") + mapping, logging: ownFile}
 	if said, code := f.publish(good); code != 0 || strings.Contains(said, "not confirmed") {
 		t.Error("the correction is not confirmed")
+	}
+}
+
+func TestTheFolderOfAnOutsideWARStaysOnItsNode(t *testing.T) {
+	t.Parallel()
+	f := startTomcats(t, tomcatSetUp{})
+	files := f.filesOf(webApp{version: 1})
+	for i := range 3000 {
+		files[fmt.Sprint("static/", i%40, "/", i, ".js")] = fmt.Sprint(i)
+	}
+	outside := filepath.Join(f.dir, "site.war")
+	f.write(outside, string(war(t, files)))
+
+	f.write(filepath.Join(f.gw1.base, "conf/Catalina/localhost/site.xml"), `<Context docBase="`+outside+`"/>`)
+	f.gw1.awaitVersion("/site", 1)
+	f.gw1.must("wait", "--timeout", "2m")
+	if log := f.gw1.must("log"); strings.Contains(log, "site") {
+		t.Errorf("a revision has what Tomcat has unpacked:\n%s", log)
+	}
+
+	// A folder of that name cannot be released here. From another node, it leaves this Tomcat's files alone.
+	release := filepath.Join(f.dir, "folders")
+	f.write(filepath.Join(release, "site/version.txt"), "version 2.")
+	if said, code := f.gw1.say("publish", "--from", release, "site"); code == 0 || !strings.Contains(said, "docBase") {
+		t.Error("the folder is not refused with its cause")
+	}
+	f.gw2.must("publish", "--wait", "none", "--rollout", "off", "--from", release, "site")
+	eventually(t, patience, "gw1 names the cause", func() error {
+		if said, _, _ := f.gw1.ask("held"); !strings.Contains(said, "unpack a WAR into this folder") {
+			return errors.New(said)
+		}
+		return nil
+	})
+	eventually(t, patience, "gw1 is ready", func() error {
+		if code, said, err := get("http://" + f.gw1.http + "/readyz"); err != nil || code != http.StatusOK {
+			return fmt.Errorf("%d %s: %w", code, said, err)
+		}
+		return nil
+	})
+
+	f.gw2.must("publish", "--timeout", "2m", "--rollout", "off", "--remove", "site")
+	f.gw1.must("wait", "--timeout", "2m")
+	if err := f.gw1.serves("/site", 1); err != nil {
+		t.Error(err)
+	}
+}
+
+// countingManager notes each of its chores in a file of the base.
+const countingManager = `import java.nio.file.*;
+public class Counting extends org.apache.catalina.session.StandardManager {
+	public void backgroundProcess() {
+		try {
+			Path file = Path.of(System.getProperty("catalina.base"), "chores");
+			Files.writeString(file, "x", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+		} catch (java.io.IOException e) {}
+	}
+}`
+
+func TestAShortPollLeavesApplicationsAlone(t *testing.T) {
+	t.Parallel()
+	const broken = "<servlet><servlet-name>a</servlet-name><servlet-class>Missing</servlet-class>" +
+		"<load-on-startup>1</load-on-startup></servlet>"
+	const properties = `common.loader="${catalina.base}/lib","${catalina.home}/lib/*.jar"`
+	setUp := tomcatSetUp{poll: time.Hour, files: map[string]string{"conf/catalina.properties": properties}}
+	f := installTomcats(t, setUp, webApp{file: "legacy.war", version: 1, descriptor: broken})
+	m := f.gw1
+	m.awaitVersion("/legacy", 1)
+
+	source := filepath.Join(m.base, "lib", "Counting.java")
+	f.write(source, countingManager)
+	if said, err := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-cp", tomcatHome+"/lib/*", source).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, said)
+	}
+	f.write(filepath.Join(m.base, "conf/Catalina/localhost/legacy.xml"), `<Context><Manager className="Counting"/></Context>`)
+
+	m.must("init", "--name", m.name, "--listen", m.addr, "--gateway", "tomcat="+m.base, "--health", "true", "--poll", "1s")
+	m.tomcat.stop()
+	m.tomcat.start()
+	m.awaitVersion("/legacy", 1)
+
+	// Each deployment proves a poll. The Engine's timer, which the contexts keep, has not come yet.
+	for _, name := range []string{"first", "second"} {
+		f.write(filepath.Join(f.dir, name), f.pack(webApp{version: 1}))
+		if err := os.Rename(filepath.Join(f.dir, name), filepath.Join(m.tree, name+".war")); err != nil {
+			t.Fatal(err)
+		}
+		m.awaitVersion("/"+name, 1)
+	}
+	if chores, err := os.ReadFile(filepath.Join(m.base, "chores")); err == nil {
+		t.Errorf("the polls have run the chores of the sessions %d times, want none", len(chores))
 	}
 }

@@ -20,8 +20,8 @@ import (
 
 const (
 	undeploysOldVersions = `undeployOldVersions="true"`
-	ofPollFlag           = `failCtxIfServletStartFails="true" `
-	takesVersions        = ofPollFlag + undeploysOldVersions
+	failsWithServlet     = `failCtxIfServletStartFails="true" `
+	takesVersions        = failsWithServlet + undeploysOldVersions
 )
 
 var committedRevision = regexp.MustCompile(`revision (\d+)`)

@@ -84,6 +84,8 @@ func obstacle(p manifest.Path, n loop.Note, verb loop.Verb) string {
 		return fmt.Sprintf("%q is in the way (%s): run `restore` for that path, with everything below it", p, n.Reason)
 	case verb == loop.Restore && n.Guard == loop.GuardUnfit:
 		return fmt.Sprintf("%q %s: delete it first, and the files of the cluster stay held until you run `restore`", p, n.Reason)
+	case n.Guard == loop.GuardUnpacked:
+		return fmt.Sprintf("%q is not written, because %s", p, n.Reason)
 	case n.Guard == loop.GuardUnlinked:
 		return fmt.Sprintf("%q %s: connect the trees, or name the link under `ignore`", p, n.Reason)
 	case n.Guard == loop.GuardUnfit:

@@ -21,6 +21,9 @@ func (p *proposal) refuseUnpacked() error {
 		keepsWAR := !view.Manifest.Entry(war).Absent() && !deleted[war]
 		switch {
 		case !tree.Ignores(c.Path, c.New.IsDir()):
+		case !c.New.Absent() && tree.InOtherWAR(c.Path, c.New.IsDir()):
+			return invalid("%s is ignored here, because the gateway unpacks the WAR of a docBase into %s: release that WAR, or remove its Context",
+				text.Path(string(c.Path)), text.Path(folder))
 		case tree.Ignores(war, false): // no revision removes that WAR, so the file would never be written
 			return invalid("%s is ignored here, because it belongs to %s, which the tree ignores",
 				text.Path(string(c.Path)), text.Path(string(war)))

@@ -63,7 +63,8 @@ func (p *proposal) whyNoNewVersions(gateway kind.Versioning, m cluster.Member) s
 
 	for _, c := range p.changes {
 		if !c.New.Absent() && slices.Contains(said.Configured, gateway.ApplicationOf(c.Path)) {
-			return text.Path(string(c.Path)) + " would run without the Context that its conf has for the application: " +
+			return text.Path(string(c.Path)) + " would run without the Context that its conf has for the application, " +
+				"or would replace the file that a docBase or a link names: " +
 				"move those settings into the WAR's META-INF/context.xml, or omit --new-version"
 		}
 	}

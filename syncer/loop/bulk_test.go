@@ -31,6 +31,8 @@ type bulk struct {
 	missing  pathSet                             // like gone, for many single files
 	files    pathSet                             // these are files although their names have no extension
 
+	hasOtherWAR bool // unpacked is of a WAR that is not beside it
+
 	slowDir manifest.Path // below it, looks are kept in unread
 	unread  []LookAt
 
@@ -75,6 +77,7 @@ func (b *bulk) answer(e Effect) {
 			}
 			obs := b.look(at.Path)
 			obs.Ignored = b.unpacked != "" && at.Path.Top() == b.unpacked
+			obs.InOtherWAR = obs.Ignored && b.hasOtherWAR
 			obs.Verdict, obs.MayBeFromMemory = b.verdicts[at.Path], b.fromMemory
 			ev.Observations = append(ev.Observations, obs)
 		}

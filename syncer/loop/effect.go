@@ -62,6 +62,8 @@ type Observation struct {
 	Result LookResult
 	// Ignored is true if the tree's rules ignore what is there. It is never proposed.
 	Ignored bool
+	// InOtherWAR is set with Ignored in a folder that the gateway fills from a WAR that is not beside it.
+	InOtherWAR bool
 	// Resting is set for an open document that has just changed. It may travel after its rest, without being closed.
 	Resting bool
 	// NoRoom is set with Unreadable if the disk of the data directory has no room for the file's content.
@@ -378,6 +380,7 @@ const (
 	GuardUnread     Guard = "unread"         // a directory could not be read when the node joined; new files below it are held
 	GuardUnreadLost Guard = "unread-records" // … or when its records were damaged; files that differ below it are held
 	GuardUnlinked   Guard = "unlinked"       // the committed link leads into a tree that is not connected here
+	GuardUnpacked   Guard = "unpacked"       // the committed path lies in a folder that the gateway here fills from a WAR
 	GuardUnfit      Guard = "unfit"          // cannot be replicated
 	GuardVolume     Guard = "volume"         // another file system is mounted on the directory than before
 	GuardHidden     Guard = "hidden"         // differs below a path with one of the two guards above, or because of a mounted file

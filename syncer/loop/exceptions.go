@@ -32,6 +32,7 @@ func (l *Loop) letRestoreReplaceLink(w *work) {
 func (l *Loop) skipComparison(w *work, f *pathFacts) bool {
 	switch {
 	case l.skipIgnored(w, f.sides): // the log would change a file that belongs to this node
+	case l.leaveUnpacked(w, f.sides): // the log would change an application that the gateway has from elsewhere
 	case l.awaitsUnpacked(w, f.sides): // the gateway would delete the file with the folder of a WAR
 	case l.awaitsCode(w, f.sides): // the gateway would reload an application without its new libraries
 	case l.keepUntracked(w, f.sides): // a path that only new ignore rules have taken from the log would be deleted

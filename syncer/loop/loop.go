@@ -40,6 +40,8 @@ type Config struct {
 	BusyAfter time.Duration
 	// IsRoutine is set if no time finishes a draft, except for the files that it names, such as certificates.
 	IsRoutine func(manifest.Path) bool
+	// Refreshed has the files that each machine renews for itself. The loser of two such writes needs no saved copy. It may be nil.
+	Refreshed *manifest.Ignore
 	// ClusterWins makes the disk give up what differs from the log at the start of this run.
 	// It does not apply to a first import, or to a directory that other nodes share.
 	ClusterWins bool

@@ -127,7 +127,7 @@ func (l *Loop) rulingApplies(p manifest.Path, n Note, verb Verb) bool {
 		// The others must be approved or restored.
 		return n.Guard != GuardMassDelete && n.Guard != GuardHidden && !n.leftByRestore() && !n.Guard.OfVersion() &&
 			(!n.Guard.needsOperator() || n.Guard.IsEdit() && l.cfg.Edits == manifest.EditsRepaired)
-	case n.Guard == GuardUnlinked:
+	case n.Guard == GuardUnlinked, n.Guard == GuardUnpacked:
 		return false
 	case n.Guard == GuardUnfit:
 		committed := !l.view.Manifest.Entry(p).Absent()

@@ -10,6 +10,29 @@ import (
 // so the cluster's files may arrive while that folder is still there. They wait for it to go.
 // Otherwise the gateway would remove them with it, and the node would propose that deletion.
 
+// leaveUnpacked keeps the log out of a folder that the gateway fills from a WAR elsewhere, and reports whether w lies in one.
+// The gateway will not remove that folder, so a committed entry is held instead of waiting.
+func (l *Loop) leaveUnpacked(w *work, s sides) bool {
+	if !w.seen() || !w.obs.InOtherWAR {
+		return false
+	}
+
+	l.steps.unpacked.drop(w.path.Top())
+	if !s.ancestor.Entry.Absent() {
+		l.agree(w, Ancestor{}, false)
+	}
+	if s.committed.Entry.Absent() {
+		l.forget(w.path)
+		l.finish(w)
+		return true
+	}
+
+	const why = "the gateway's settings make it unpack a WAR into this folder here: " +
+		"remove the folder from the cluster with `gatesync publish --remove`, ignore it, or change those settings"
+	l.holdBack(w, GuardUnpacked, why, manifest.Entry{})
+	return true
+}
+
 // mayMeetUnpacked reports whether an entry of the log lies in a folder that the gateway may have unpacked from a WAR that is deleted.
 func (l *Loop) mayMeetUnpacked(p manifest.Path, e manifest.Entry) bool {
 	if !ignores(l.cfg.Ignore.Unpacked(func(manifest.Path) bool { return true }), p, e) {
@@ -41,7 +64,8 @@ func (l *Loop) awaitsUnpacked(w *work, s sides) bool {
 		l.agree(w, Ancestor{}, false)
 	}
 	w.obs = &unseen
-	w.trouble.why = "waits until the gateway has removed the folder that it has unpacked from a WAR"
+	w.trouble.why = "waits until the gateway has removed the folder that it has unpacked from a WAR; " +
+		"if it does not look for changes, stop it and delete that folder"
 	l.wait(w)
 	return true
 }

@@ -87,3 +87,18 @@ func TestAFolderArrivesWhenTheGatewayHasRemovedTheOneOfItsWAR(t *testing.T) {
 		t.Errorf("the node has written only %v", a.applied)
 	}
 }
+
+func TestTheLogStaysOutOfAFolderThatTheGatewayFillsFromElsewhere(t *testing.T) {
+	a := newTomcatNode(t)
+	a.unpacked, a.hasOtherWAR = "ROOT", true
+
+	a.receive(a.put("ROOT"), a.put("ROOT/index.html"))
+	if note := a.loop.notes.at("ROOT/index.html"); note.Guard != GuardUnpacked || a.loop.works.len() > 0 {
+		t.Errorf("the file has the note %v, and %d paths wait; want it held, and no wait", note, a.loop.works.len())
+	}
+
+	a.receive(manifest.Committed{Path: "ROOT/index.html"}, manifest.Committed{Path: "ROOT"})
+	if _, isHeld := a.loop.notes.get("ROOT/index.html"); isHeld || len(a.applied) > 0 {
+		t.Errorf("after the removal, the file is held: %t, and the node has changed %v; want neither", isHeld, a.applied)
+	}
+}

@@ -34,7 +34,10 @@ func Updated(cluster Set, reported *pb.TreeRules) *pb.TreeRules {
 }
 
 // WithoutReload returns the paths that travel without a reload, or nil.
-func WithoutReload(cluster Set) *manifest.Ignore { return pathsOf(cluster, NoReload) }
+// The gateway's own patterns come first, so that a rule can except them.
+func WithoutReload(cluster Set, ofGateway ...string) *manifest.Ignore {
+	return pathsOf(Set{NoReload: slices.Concat(ofGateway, cluster[NoReload])}, NoReload)
+}
 
 // BusyFiles returns the paths that programs write all the time, or nil.
 func BusyFiles(cluster Set) *manifest.Ignore { return pathsOf(cluster, Busy) }

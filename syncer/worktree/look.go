@@ -106,6 +106,7 @@ func (t *Tree) lookAt(ctx context.Context, root vfs.FS, at loop.LookAt, big bool
 
 // completeLook adds the attributes in st to an observation. If they have changed since, an event or a scan finds that.
 func (t *Tree) completeLook(obs loop.Observation, st vfs.Stat, at loop.LookAt) loop.Observation {
+	obs.InOtherWAR = obs.Ignored && t.InOtherWAR(obs.Path, obs.Entry.IsDir() || at.Was.Entry.IsDir())
 	if obs.Result == loop.Seen && !obs.Ignored {
 		if st.MTime = obs.Stamp.MTime; st.Ino != obs.Stamp.Ino {
 			return busy(obs, "was replaced during the look")

@@ -149,6 +149,8 @@ func (t *Tree) prepare(ctx context.Context, steps []loop.Step, reached manifest.
 		}
 		if err := fit(st); err != nil {
 			a.jobs[i].end(loop.StepFailed, err)
+		} else if st.Op == loop.Remove && t.InOtherWAR(st.Path, st.Expect.Entry.IsDir()) {
+			a.jobs[i].end(loop.StepSurprise, errUnpacked) // the look that follows tells the loop
 		} else if kept.has(steps, i) {
 			a.jobs[i].end(loop.StepBusy, artifact.ErrKept)
 		}

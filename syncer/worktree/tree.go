@@ -77,6 +77,8 @@ type Config struct {
 	Ignore   *manifest.Ignore
 	ModeMask uint32 // permission bits that are replicated; 0: DefaultModeMask
 	Reserve  int64  // bytes that stay free on the root's file system
+	// HasOtherWAR reports whether the gateway fills a folder at the top of the tree from a WAR that is not beside it. It may be nil.
+	HasOtherWAR func(manifest.Path) bool
 	// OpenDocuments lets a whole XML document be read and replaced although a program keeps it open for writing.
 	OpenDocuments bool
 	// Connected returns the trees into which links may lead. It may be nil.
@@ -243,6 +245,7 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	t.root.isTarget = cfg.isTarget
 	t.unpacked = newUnpackedDirs(t.root, t.cfg.Now)
 	t.unpacked.review = hooks.ScanLater
+	t.unpacked.ask = cfg.HasOtherWAR
 	t.cfg.Ignore = cfg.Ignore.Unpacked(t.unpacked.has)
 	t.root.since = cfg.Since
 	home := product.Of(cfg.Reinstalls.MainPreset, cfg.Reinstalls.MainPath)

@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"errors"
 	"strings"
 	"sync"
 	"time"
@@ -13,16 +14,31 @@ import (
 // It writes its tracker last, and removes it among the first files.
 const unpackTime = time.Minute
 
-// unpackedDirs distinguishes the directories that Tomcat has unpacked from a WAR beside them from
+// answerTime is how long the gateway's answer about a directory is used. A new directory is asked about at once.
+const answerTime = time.Second
+
+// errUnpacked is why a step does not touch a folder that the gateway fills.
+var errUnpacked = errors.New("it lies in a folder that the gateway unpacks")
+
+// unpackedDirs distinguishes the directories that Tomcat has unpacked from a WAR from
 // those that an operator has deployed. Safe for concurrent use.
 type unpackedDirs struct {
 	root *rootKeeper
 	now  func() time.Time
 	// review asks for a scan of a directory after some time. It may be nil.
 	review func(dir manifest.Path, after time.Duration)
+	ask    func(dir manifest.Path) bool // Config.HasOtherWAR
 
-	mu   sync.Mutex
-	seen map[manifest.Path]unpackedDir // those that are not known to be gone
+	mu      sync.Mutex
+	seen    map[manifest.Path]unpackedDir // those that are not known to be gone
+	answers map[manifest.Path]dirAnswer   // since askedAt
+	askedAt time.Time
+}
+
+// dirAnswer is a result of Config.HasOtherWAR.
+type dirAnswer struct {
+	inode       uint64
+	hasOtherWAR bool
 }
 
 // unpackedDir is what is known about a directory that has had a WAR or a tracker.
@@ -32,7 +48,7 @@ type unpackedDir struct {
 }
 
 func newUnpackedDirs(root *rootKeeper, now func() time.Time) *unpackedDirs {
-	return &unpackedDirs{root: root, now: now, seen: map[manifest.Path]unpackedDir{}}
+	return &unpackedDirs{root: root, now: now, seen: map[manifest.Path]unpackedDir{}, answers: map[manifest.Path]dirAnswer{}}
 }
 
 // has reports whether dir stays on its node. It does while it has a WAR or a tracker, and for unpackTime after that.
@@ -63,7 +79,7 @@ func (u *unpackedDirs) has(dir manifest.Path) bool {
 	return true
 }
 
-// hasSign reports whether a directory has a WAR or a tracker now (manifest.UnpackedSigns).
+// hasSign reports whether a directory has a WAR or a tracker now (manifest.UnpackedSigns), or gets a WAR from elsewhere.
 func (u *unpackedDirs) hasSign(dir manifest.Path) bool {
 	hasSign, _ := u.read(dir)
 	return hasSign
@@ -82,7 +98,40 @@ func (u *unpackedDirs) read(dir manifest.Path) (hasSign bool, inode uint64) {
 	if st, err := g.FS.Lstat(dir); err == nil {
 		inode = st.Ino
 	}
-	return hasSign, inode
+	return hasSign || u.hasOtherWAR(dir, inode), inode
+}
+
+// hasOtherWAR is Config.HasOtherWAR for a directory with some inode. It spares the gateway a question for each file.
+func (u *unpackedDirs) hasOtherWAR(dir manifest.Path, inode uint64) bool {
+	if u.ask == nil {
+		return false
+	}
+
+	u.mu.Lock()
+	if now := u.now(); now.Sub(u.askedAt).Abs() >= answerTime {
+		clear(u.answers)
+		u.askedAt = now
+	}
+	known, isKnown := u.answers[dir]
+	u.mu.Unlock()
+	if isKnown && known.inode == inode {
+		return known.hasOtherWAR
+	}
+
+	answer := dirAnswer{inode: inode, hasOtherWAR: u.ask(dir)}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.answers[dir] = answer
+	return answer.hasOtherWAR
+}
+
+// InOtherWAR reports whether a path belongs to a folder that the gateway fills from a WAR that is not beside it.
+func (t *Tree) InOtherWAR(p manifest.Path, isDir bool) bool {
+	if t.cfg.HasOtherWAR == nil || !isDir && p.Dir() == "" {
+		return false
+	}
+	_, inode := t.unpacked.read(p.Top())
+	return t.unpacked.hasOtherWAR(p.Top(), inode)
 }
 
 func exists(root vfs.FS, p manifest.Path) bool {
@@ -95,6 +144,7 @@ func (t *Tree) NoteCreated(p manifest.Path) {
 	t.unpacked.mu.Lock()
 	defer t.unpacked.mu.Unlock()
 	delete(t.unpacked.seen, p)
+	delete(t.unpacked.answers, p)
 }
 
 // IgnoreByContent is Ignore without what the Tree remembers about the directories that a gateway has unpacked.

@@ -140,7 +140,8 @@ func (a *app) heldAdvice(items []*pb.HeldItem) string {
 	var canRestore, canApprove bool
 	for _, x := range items {
 		guard := loop.Guard(x.GetGuard())
-		if unusable[x.GetTree()] || guard == loop.GuardUnfit || guard == loop.GuardUnlinked || guard == loop.GuardReload {
+		cannotBeWritten := guard == loop.GuardUnlinked || guard == loop.GuardUnpacked
+		if unusable[x.GetTree()] || cannotBeWritten || guard == loop.GuardUnfit || guard == loop.GuardReload {
 			continue
 		}
 		canApprove = canApprove || guard != loop.GuardUnfinished

@@ -104,6 +104,9 @@ func (a *app) editGatewayFile(edit kind.FileEdit, dryRun bool) error {
 			return err
 		}
 		heading = fmt.Sprintf("edited %s; the earlier file is %s", text.Path(edit.Path), text.Path(copyPath))
+		if copyPath == "" {
+			heading = "wrote " + text.Path(edit.Path)
+		}
 	}
 
 	fmt.Fprintln(a.textOut(), heading)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/kinds/kindtest"
@@ -72,10 +73,13 @@ func serverXMLWith(hosts string) string {
 
 func TestPollEditsTheFilesOfEachProduct(t *testing.T) {
 	type edits map[string][2]string // the text before and after, by file
-	const quickHost = `backgroundProcessorDelay="1" failCtxIfServletStartFails="true"`
+	const quickHost = `backgroundProcessorDelay="1"`
 	carbon, axis2 := [2]string{stockCarbon, quickCarbon}, [2]string{stockAxis2, quickAxis2}
 	hosts := func(before, after string) edits {
-		return edits{"conf/server.xml": {serverXMLWith(before), serverXMLWith(after)}}
+		return edits{
+			"conf/server.xml":  {serverXMLWith(before), serverXMLWith(after)},
+			"conf/context.xml": {"<Context><Manager/></Context>", `<Context backgroundProcessorDelay="5"><Manager/></Context>`},
+		}
 	}
 
 	for _, c := range []struct {
@@ -124,6 +128,43 @@ func TestPollEditsTheFilesOfEachProduct(t *testing.T) {
 
 		if again := n.must("up", "--poll", "1s", "--dry-run", "--json"); !strings.Contains(again.out, `"changed": false`) {
 			t.Errorf("%s: a second run has changes: %s", c.product, again.out)
+		}
+	}
+}
+
+func TestTheStockPollUndoesTheEditsOfTomcat(t *testing.T) {
+	serverXML := func(attributes string) string {
+		return "<Server><Service><Engine>\r\n<Host name='a'" + attributes + " /></Engine></Service></Server>"
+	}
+	const ofVersion17 = ` backgroundProcessorDelay="1" failCtxIfServletStartFails="true" deployIgnore="\.gatesync"`
+
+	for name, c := range map[string]struct{ attributes, edited, context string }{
+		"stock files":                {context: "<Context>\n</Context>"},
+		"the operator's own values":  {` deployIgnore="old" failCtxIfServletStartFails="true"`, "", `<Context backgroundProcessorDelay="10"/>`},
+		"the edits of version 1.7.0": {edited: ofVersion17, context: "<Context/>"},
+	} {
+		files := map[string]string{"conf/server.xml": serverXML(c.attributes), "conf/context.xml": c.context}
+		if c.edited != "" {
+			files["conf/server.xml"], files["conf/server.xml.before-poll"] = serverXML(c.edited), serverXML(c.attributes)
+		}
+		n := installTunable(t, "", files)
+		context, longAgo := filepath.Join(n.home, "conf/context.xml"), time.Unix(1_700_000_000, 0)
+		if err := os.Chtimes(context, longAgo, longAgo); err != nil {
+			t.Fatal(err)
+		}
+
+		var last result
+		for _, poll := range []string{"1s", "2s", "10s"} {
+			n.data = filepath.Join(t.TempDir(), "data")
+			last = n.must("init", "--poll", poll)
+			if info, err := os.Stat(context); err != nil || !info.ModTime().Equal(longAgo) {
+				t.Errorf("%s: --poll %s gives context.xml a new time, for which Tomcat deploys all applications again: %v", name, poll, err)
+			}
+		}
+		n.expect("conf/server.xml", serverXML(c.attributes))
+		n.expect("conf/context.xml", c.context)
+		if !strings.Contains(last.stderr, "would deploy the directory .gatesync") {
+			t.Errorf("%s: no warning names the directory that Tomcat no longer skips: %s", name, last.stderr)
 		}
 	}
 }

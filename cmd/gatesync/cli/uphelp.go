@@ -96,8 +96,9 @@ at another directory of its product.
 
 --poll 1s edits the gateway's own settings, each time that they differ, and keeps a copy
 of each file. The gateway then needs one restart. WSO2 gets the poll and two other short
-timers. Tomcat gets the poll, deployIgnore and failCtxIfServletStartFails. On a shared
-mount only the stock poll is accepted, which is 15s for WSO2 and 10s for Tomcat.
+timers. Tomcat gets the poll and deployIgnore, and its sessions keep their timer. The
+stock poll undoes these edits, and is the only one that is accepted on a shared mount. It
+is 15s for WSO2 and 10s for Tomcat.
 
 --dry-run on a joiner lists the files that would be replaced, added and held. The token
 stays valid.

@@ -84,12 +84,7 @@ func Rewrite(path string, content []byte) error {
 	if err != nil {
 		return err
 	}
-	return WriteLike(path, content, path)
-}
-
-// WriteLike is Replace with the mode of an existing file. Root also gives the new file that one's owner.
-func WriteLike(path string, content []byte, model string) error {
-	info, err := os.Stat(model)
+	info, err := os.Stat(path)
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func addWords(c *kind.Conf, text string) {
 	unquote := strings.NewReplacer(`"`, "", "'", "", `\ `, " ")
 	for line := range strings.Lines(text) {
 		words := confWord.FindAllString(line, -1)
-		if len(words) == 0 || words[0][0] == '#' {
+		if len(words) == 0 || words[0][0] == '#' || isStateFile(words[0]) {
 			continue
 		}
 		c.Complete = c.Complete && !variablePath.MatchString(line)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/kindtest"
 	"github.com/gatesync/gatesync/internal/kinds/webprobe"
 )
@@ -149,5 +150,13 @@ func TestASocketInsideAChrootIsNotKnown(t *testing.T) {
 		if got := strings.Join(parse(proxy+server).routes("/none", nil)[0].Servers.Addresses, " "); got != want {
 			t.Errorf("%q: the servers are %q, want %q", server, got, want)
 		}
+	}
+}
+
+func TestTheStateOfOneMachineStaysThere(t *testing.T) {
+	const text = "global\n server-state-base state\n server-state-file servers\n stats-file /etc/haproxy/counters\n"
+	got := plan(facts{dir: "/etc/haproxy", conf: parse(text)}, kind.Options{}).Trees[0].Ignore
+	if want := []string{"/state/servers", "/counters"}; !slices.Equal(got, want) {
+		t.Errorf("the tree ignores %q, want %q", got, want)
 	}
 }

@@ -24,7 +24,7 @@ func (Gateway) Name() string { return "haproxy" }
 
 // Traits implements kind.Gateway.
 func (Gateway) Traits() kind.Traits {
-	return kind.Traits{Title: "HAProxy", DeleteCount: kind.SmallTreeDeletes, Unit: "haproxy"}
+	return kind.Traits{Title: "HAProxy", DeleteCount: kind.SmallTreeDeletes, Unit: "haproxy", Refreshed: []string{"*.ocsp"}}
 }
 
 // InstallDirs returns the tree, the directory above it, and the usual place.
@@ -103,6 +103,15 @@ func (f facts) pidFile() string {
 	return system.Absolute(f.dir, cmp.Or(f.namedPIDFile(), usualPIDFile))
 }
 
+// ownFiles returns the files that describe the HAProxy of this machine alone.
+func (f facts) ownFiles() []string {
+	files := []string{f.pidFile()}
+	for _, file := range f.conf.stateFiles {
+		files = append(files, system.Absolute(system.Absolute(f.dir, f.conf.stateBase), file))
+	}
+	return files
+}
+
 func plan(f facts, o kind.Options) kind.Plan {
 	p := kind.Plan{Kind: "haproxy", Version: f.version, Dir: f.dir}
 	check, restart := []string{f.program, "-c"}, []string{f.program, "-D", "-p", f.pidFile()}
@@ -123,6 +132,6 @@ func plan(f facts, o kind.Options) kind.Plan {
 		p.Warn("the hooks need HAProxy's pid file: start it with -W -p %s", f.pidFile())
 	}
 	hooks.Apply, hooks.Health = p.ReloadHook(f.unit, f.running, direct, o), o.SitesHook(f.pidFile())
-	p.Trees = []config.Tree{{Name: "haproxy", Path: f.dir, Preset: "haproxy", Ignore: kind.OwnFiles(f.dir, f.pidFile()), Hooks: hooks}}
+	p.Trees = []config.Tree{{Name: "haproxy", Path: f.dir, Preset: "haproxy", Ignore: kind.OwnFiles(f.dir, f.ownFiles()...), Hooks: hooks}}
 	return p
 }

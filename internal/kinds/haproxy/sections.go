@@ -11,7 +11,10 @@ import (
 type parsedConf struct {
 	pidFile      string
 	masterWorker bool
-	sections     []*section
+	// stateFiles are those in which each machine saves its own servers and counters. stateBase is their directory, or "".
+	stateFiles []string
+	stateBase  string
+	sections   []*section
 }
 
 // section is a part of the configuration, such as a frontend.
@@ -41,6 +44,10 @@ func parse(text string) (conf parsedConf) {
 			conf.sections = append(conf.sections, current)
 		case words[0] == "pidfile" && len(words) > 1:
 			conf.pidFile = words[1]
+		case isStateFile(words[0]) && len(words) > 1:
+			conf.stateFiles = append(conf.stateFiles, strings.Trim(words[1], `"'`))
+		case words[0] == "server-state-base" && len(words) > 1:
+			conf.stateBase = strings.Trim(words[1], `"'`)
 		case words[0] == "master-worker":
 			conf.masterWorker = true
 		default:
@@ -116,4 +123,9 @@ func (s *section) digest(without ...string) (digest kind.Digest) {
 		}
 	}
 	return digest.With(s.name).And(s.defaults.digest(without...))
+}
+
+// isStateFile reports whether a keyword names a file with the state of one machine.
+func isStateFile(keyword string) bool {
+	return keyword == "server-state-file" || keyword == "server-state-file-name" || keyword == "stats-file"
 }

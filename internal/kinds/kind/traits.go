@@ -16,6 +16,9 @@ type Traits struct {
 	DeleteCount int
 	// Archives has the patterns of the files that the gateway deploys again after a touch.
 	Archives []string
+	// Refreshed has the patterns of the files that a job on each machine renews, and hands to the running gateway.
+	// Any recent version is good, so they travel without a reload, and the version that is committed first wins without a conflict.
+	Refreshed []string
 	// UndeploysFirst has the extensions of the files whose running version the gateway drops before it reads a new one.
 	UndeploysFirst []string
 	// Interrupted has the extensions of the files whose service fails while the gateway replaces them.

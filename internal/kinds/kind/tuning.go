@@ -52,7 +52,14 @@ type FileEdit struct {
 	Path          string
 	Before, After []byte
 	Changes       []SettingChange
+	// Model is set if the file is new. It names the file whose owner, access list and label it gets.
+	Model string
+	// KeepsTime is set if a running gateway would deploy all its applications again for a new modification time.
+	KeepsTime bool
 }
 
-// SettingChange is one value that a FileEdit changes. From is empty if the file lacks the setting.
+// CopySuffix follows the name of a settings file in the names of its copies from before each edit. No gateway reads such a file.
+const CopySuffix = ".before-poll"
+
+// SettingChange is one value that a FileEdit changes. From or To is empty if the file lacks the setting then.
 type SettingChange struct{ Name, From, To string }

@@ -23,10 +23,38 @@ func (Gateway) Advise(_ context.Context, m system.Machine, t config.Tree) []kind
 	tomcat := findInstallation(m, []string{t.Link, t.Path}, installation{})
 	advice := append(adviceAbout(t.Path, tomcat.conf.allHosts(), tomcat.base), adviceAboutNamesakes(t)...)
 	advice = append(advice, tomcat.adviceAboutUnreadSettings()...)
+	advice = append(advice, tomcat.adviceAboutMissingFiles()...)
 	if t.Hooks.HealthAfter == 0 {
 		return advice
 	}
+
+	if indirect, ok := errors.AsType[indirectError](tomcat.err); ok {
+		return append(advice, kind.Advice{
+			What:   "only the health hook tells whether a release runs, because " + indirect.Error(),
+			Remedy: "to have Tomcat confirm each release, put the application into its appBase as a WAR or a folder",
+		})
+	}
 	return append(advice, tomcat.adviceAboutLog(t.Path)...)
+}
+
+// adviceAboutMissingFiles names the contexts of server.xml whose files are gone. Tomcat runs on without them, and cannot start again.
+func (in installation) adviceAboutMissingFiles() (advice []kind.Advice) {
+	isMissing := func(path string) bool {
+		_, err := os.Stat(path)
+		return errors.Is(err, fs.ErrNotExist)
+	}
+
+	for _, c := range in.contextsOfStart() {
+		isKnownToRead := len(c.reads) > 0 && !variable.MatchString(c.DocBase)
+		if isKnownToRead && isMissing(c.source) && isMissing(c.source+".war") {
+			advice = append(advice, kind.Advice{
+				What:   fmt.Sprintf("Tomcat cannot start, because %s needs %s, which is missing", c.declaration, c.source),
+				Remedy: "release the application under that name again, or correct the Context",
+				Harms:  true,
+			})
+		}
+	}
+	return advice
 }
 
 // adviceAboutLog says what is lost if the log tells nothing.

@@ -5,8 +5,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
+	"slices"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -34,6 +39,8 @@ func (v version) isLike(other version) bool {
 // folder is the directory that has the name of a WAR. The zero value is a missing one.
 type folder struct {
 	exists bool
+	// isFilling is set if Tomcat unpacks a WAR from elsewhere into it, and has yet to write the tracker.
+	isFilling bool
 	// Tomcat ends the unpacking with a file that has the WAR's mtime. These are that tracker's times, or 0.
 	tracked, written int64
 }
@@ -60,8 +67,10 @@ func (b appBase) isRetired(dir manifest.Path) bool {
 	return b.folders[dir].hasTracker() && !b.hasWAR[dir]
 }
 
-// readAppBase lists a tree. It reads only the WARs that differ from their known versions.
-func readAppBase(root vfs.FS, ignore *manifest.Ignore, known func(manifest.Path) version) (appBase, error) {
+// readAppBase lists a tree. It reads only the WARs that differ from their known versions. hasOtherWAR is that of the follower.
+func readAppBase(
+	root vfs.FS, ignore *manifest.Ignore, known func(manifest.Path) version, hasOtherWAR func(manifest.Path) bool,
+) (appBase, error) {
 	entries, err := root.ReadDir("")
 	if err != nil {
 		return appBase{}, err
@@ -83,6 +92,11 @@ func readAppBase(root vfs.FS, ignore *manifest.Ignore, known func(manifest.Path)
 
 	for dir, found := range b.folders {
 		if b.hasWAR[dir] || found.hasTracker() || isWAR(dir) || ignore.Match(dir, true) {
+			continue
+		}
+		if hasOtherWAR(dir) {
+			found.isFilling = true
+			b.folders[dir] = found
 			continue
 		}
 		if v, isApplication := readDescriptorOf(root, dir, known(dir)); isApplication {
@@ -121,47 +135,80 @@ func readVersion(root vfs.FS, p manifest.Path, st vfs.Stat, known version) versi
 	return v
 }
 
+// checkRemovable returns the test whether the daemon can empty a directory of a tree, which is at some path.
+func checkRemovable(root vfs.FS, path string) func(manifest.Path, vfs.Stat) error {
+	top, topErr := root.Lstat("")
+	return func(p manifest.Path, st vfs.Stat) error {
+		if topErr != nil {
+			return topErr
+		}
+		if st.Dev != top.Dev || st.Volume != 0 {
+			return fmt.Errorf("%s is a mount point", p)
+		}
+
+		err := unix.Faccessat(unix.AT_FDCWD, filepath.Join(path, string(p)), unix.W_OK|unix.X_OK, unix.AT_EACCESS)
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, unix.EROFS) {
+			return fmt.Errorf("the files in %s cannot be removed: %w", p, err)
+		}
+		return nil
+	}
+}
+
 // removeUnpacked removes a folder that has a tracker. That goes last, so that a part of the folder is never replicated.
-func removeUnpacked(root vfs.FS, dir manifest.Path) error {
-	top, err := root.Lstat("")
+// Tomcat would serve what is left of a folder, so nothing is removed unless each of its directories passes a check.
+func removeUnpacked(root vfs.FS, dir manifest.Path, check func(manifest.Path, vfs.Stat) error) error {
+	st, err := root.Lstat(dir)
 	if err != nil {
 		return err
 	}
-	st, err := root.Lstat(dir)
+	entries, err := listTree(root, dir, st, check)
 	if err != nil {
 		return err
 	}
 
 	tracker := trackerOf(dir)
-	if err := removeTree(root, dir, st, top.Dev, tracker); err != nil {
-		return err
-	}
-	return removeTree(root, dir, st, top.Dev, "")
-}
-
-// removeTree removes a path with all below it, but for one file and the directories above that. It follows no link and enters no mount.
-func removeTree(root vfs.FS, p manifest.Path, st vfs.Stat, device uint64, kept manifest.Path) error {
-	switch {
-	case p == kept:
-		return nil
-	case st.Kind != manifest.Dir:
-		return root.RemoveChecked(p, st)
-	case st.Dev != device || st.Volume != 0:
-		return fmt.Errorf("%s is a mount point", p)
-	}
-
-	entries, err := root.ReadDir(p)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if err := removeTree(root, p.Join(e.Name), e.Stat, device, kept); err != nil {
+	isLast := func(e treeEntry) bool { return e.path == tracker || e.path == tracker.Dir() || e.path == dir }
+	last := lists.Filter(entries, isLast)
+	for _, e := range append(slices.DeleteFunc(entries, isLast), last...) {
+		if err := e.remove(root); err != nil {
 			return err
 		}
 	}
+	return nil
+}
 
-	if isAboveKept := kept != "" && (p == kept.Dir() || p == kept.Dir().Dir()); isAboveKept {
-		return nil
+type treeEntry struct {
+	path manifest.Path
+	stat vfs.Stat
+}
+
+func (e treeEntry) remove(root vfs.FS) error {
+	if e.stat.Kind == manifest.Dir {
+		return root.Rmdir(e.path)
 	}
-	return root.Rmdir(p)
+	return root.RemoveChecked(e.path, e.stat)
+}
+
+// listTree returns a path with all below it, each directory after its entries. It follows no link, and enters only what check accepts.
+func listTree(root vfs.FS, p manifest.Path, st vfs.Stat, check func(manifest.Path, vfs.Stat) error) ([]treeEntry, error) {
+	if st.Kind != manifest.Dir {
+		return []treeEntry{{p, st}}, nil
+	}
+	if err := check(p, st); err != nil {
+		return nil, err
+	}
+	children, err := root.ReadDir(p)
+	if err != nil {
+		return nil, err
+	}
+
+	var all []treeEntry
+	for _, child := range children {
+		below, err := listTree(root, p.Join(child.Name), child.Stat, check)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, below...)
+	}
+	return append(all, treeEntry{p, st}), nil
 }

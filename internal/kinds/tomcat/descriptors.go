@@ -37,6 +37,8 @@ type descriptor struct {
 	Link    string           `json:"link,omitempty"` // the target, if the file is a link
 	Mode    fs.FileMode      `json:"mode"`
 	Owner   atomicfile.Owner `json:"owner"`
+	// Extended has its access list, its security label and the other extended attributes.
+	Extended map[string][]byte `json:"extended,omitempty"`
 
 	// Source is the WAR or the folder that the application was at the last look, or "".
 	Source manifest.Path `json:"source,omitempty"`
@@ -74,8 +76,8 @@ func (d *descriptor) read(path string) error {
 	}
 	defer file.Close()
 
-	var st syscall.Stat_t
-	if err := syscall.Fstat(int(file.Fd()), &st); err != nil {
+	attributes, err := atomicfile.AttributesOf(file)
+	if err != nil {
 		return err
 	}
 	content, err := io.ReadAll(io.LimitReader(file, maxEntry))
@@ -84,7 +86,7 @@ func (d *descriptor) read(path string) error {
 	}
 
 	d.Content, d.Link = content, ""
-	d.Mode, d.Owner = fs.FileMode(st.Mode).Perm(), atomicfile.Owner{UID: int(st.Uid), GID: int(st.Gid)}
+	d.Mode, d.Owner, d.Extended = attributes.Mode, attributes.Owner, attributes.Extended
 	return nil
 }
 
@@ -93,11 +95,18 @@ func (d *descriptor) write(path string) error {
 		return os.Symlink(d.Link, path)
 	}
 
-	err := atomicfile.Replace(path, d.Content, d.Mode, &d.Owner)
-	if errors.Is(err, syscall.EPERM) { // a daemon that runs as Tomcat's user cannot give a file away
-		return atomicfile.Replace(path, d.Content, d.Mode, nil)
+	attributes := atomicfile.Attributes{Mode: d.Mode, Owner: d.Owner, Extended: d.Extended}
+	err := atomicfile.ReplaceAs(path, d.Content, attributes)
+	if !errors.Is(err, fs.ErrPermission) {
+		return err
 	}
-	return err
+
+	// A daemon that runs as Tomcat's user cannot give a file away. The application must not run without its access rules for that.
+	attributes.Owner.UID = os.Geteuid()
+	if err := atomicfile.ReplaceAs(path, d.Content, attributes); !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	return atomicfile.Replace(path, d.Content, d.Mode, nil)
 }
 
 // mayBeCopy reports whether the settings let Tomcat copy such a file from its application.
@@ -108,12 +117,12 @@ func (in installation) mayBeCopy(d descriptor) bool {
 
 // isCopy reports whether Tomcat has copied the file from the application, so that the next version brings its own.
 func (in installation) isCopy(d descriptor) bool {
-	original := filepath.Join(system.Absolute(in.base, in.host.AppBase), string(d.Folder), contextXML)
+	original := filepath.Join(in.appBase(), string(d.Folder), contextXML)
 	return in.mayBeCopy(d) && system.ContentOf(original) == string(d.Content)
 }
 
-// whyStays says why the removal of an application would cost it a descriptor, or returns nil.
-func (in installation) whyStays(dir manifest.Path) error {
+// whyLosesDescriptor says why the removal of an application would cost it a descriptor, and names that. Or it returns nil.
+func (in installation) whyLosesDescriptor(dir manifest.Path) (path string, err error) {
 	for _, path := range in.descriptorFiles(dir) {
 		d := descriptor{Folder: dir}
 		err := d.read(path)
@@ -124,10 +133,10 @@ func (in installation) whyStays(dir manifest.Path) error {
 			err = in.checkWritable(filepath.Dir(path))
 		}
 		if err != nil {
-			return fmt.Errorf("gatesync could not put %s back: %w", path, err)
+			return path, err
 		}
 	}
-	return nil
+	return "", nil
 }
 
 // checkWritable returns an error if Tomcat may be able to delete a file in a folder, and the daemon cannot make one.
@@ -138,25 +147,11 @@ func (in installation) checkWritable(dir string) error {
 	}
 
 	var tree syscall.Stat_t
-	isTomcatsUser := syscall.Stat(system.Absolute(in.base, in.host.AppBase), &tree) == nil && int(tree.Uid) == os.Geteuid()
+	isTomcatsUser := syscall.Stat(in.appBase(), &tree) == nil && int(tree.Uid) == os.Geteuid()
 	if isTomcatsUser && errors.Is(err, fs.ErrPermission) {
 		return nil
 	}
 	return err
-}
-
-// Keeps implements artifact.Witness. It may run during a look, so it uses nothing that a look changes.
-func (f *follower) Keeps(p manifest.Path) bool {
-	dir, below := splitFolder(p)
-	// A folder that loses its files in several revisions keeps its web.xml, and so stays an application.
-	if below != "" && below != webXML {
-		return false
-	}
-
-	stays, err := vfs.Pass(f.base, "read", func() (bool, error) {
-		return findInstallation(f.machine(), f.tree.Paths, installation{}).whyStays(folderOf(dir)) != nil, nil
-	}, nil)
-	return stays || err != nil
 }
 
 // tendDescriptors copies the descriptors of all applications, and puts back those that Tomcat has deleted.
@@ -176,7 +171,7 @@ func (f *follower) tendDescriptors(facts artifact.Facts) {
 		sources[folderOf(p)] = p
 	}
 	for dir, found := range f.files.folders {
-		if sources[dir] == "" && !found.hasTracker() {
+		if sources[dir] == "" && !found.hasTracker() && !found.isFilling {
 			sources[dir] = dir
 		}
 	}
@@ -305,37 +300,23 @@ func (app *application) awaitsDescriptor(s sight) bool {
 	return s.now.Sub(app.DescriptorDue).Abs() < patience
 }
 
-// addDescriptors adds to a report the applications that lack their descriptor, or stay for its sake.
-func (f *follower) addDescriptors(r *artifact.Report, view manifest.View) {
+// addDescriptors adds to a report the applications that lack their descriptor.
+func (f *follower) addDescriptors(r *artifact.Report) {
 	for _, path := range slices.Sorted(maps.Keys(f.descriptors)) {
 		d := f.descriptors[path]
-		it := artifact.Item{Path: string(d.Folder), State: artifact.Refused}
-		it.Advice = "Let the daemon write to " + text.Quote(filepath.Dir(path)) + ": run `gatesync up --service` again, " +
-			"or name that folder in its ReadWritePaths=."
-
-		if d.failure != nil {
-			it.Why = fmt.Sprintf("Tomcat has deleted the descriptor %s, and gatesync cannot put it back: %v.", path, d.failure)
-			it.Revision, it.Blameless = d.failedAt, true
-			r.Add(it)
-			r.Lacks = append(r.Lacks, artifact.Lack{Path: it.Path, Ran: true})
-		} else if err := f.whyKept(d, view); err != nil {
-			it.Path = string(d.Source)
-			it.Revision = f.memory.WARs[d.Source].Deletion
-			it.Why = fmt.Sprintf("It is not removed, because Tomcat would delete its descriptor, and %v.", err)
-			it.Cause = it.Why + " " + it.Advice
-			r.Add(it)
+		if d.failure == nil {
+			continue
 		}
+
+		r.Add(artifact.Item{
+			Path: string(d.Folder), State: artifact.Refused, Revision: d.failedAt, Blameless: true,
+			Why:    fmt.Sprintf("Tomcat has deleted the descriptor %s, and gatesync cannot put it back: %v.", path, d.failure),
+			Advice: adviceToWrite(filepath.Dir(path)),
+		})
+		r.Lacks = append(r.Lacks, artifact.Lack{Path: string(d.Folder), Ran: true})
 	}
 }
 
-// whyKept says why the disk still has an application that the cluster has removed, or returns nil.
-func (f *follower) whyKept(d *descriptor, view manifest.View) error {
-	app := f.memory.WARs[d.Source]
-	if app == nil || app.Deletion == 0 || view.Manifest == nil || !view.Manifest.Entry(d.Source).Absent() {
-		return nil
-	}
-
-	tomcat, dir := f.tomcat, d.Folder
-	_, err := vfs.Pass(f.base, "read", func() (bool, error) { return true, tomcat.whyStays(dir) }, nil)
-	return err
+func adviceToWrite(dir string) string {
+	return "Let the daemon write to " + text.Quote(dir) + ": run `gatesync up --service` again, or name that folder in its ReadWritePaths=."
 }

@@ -23,7 +23,12 @@
 //   - The log of the Host tells of a servlet that fails at its start, unless the application has its own logging.properties.
 //     Tomcat answers TRACE for such a servlet with 500. (gateways.TestAFailedServletIsRefusedWhereverItIsLogged)
 //   - It deletes conf/ENGINE/HOST/NAME.xml when the WAR or the folder of that name goes. (gateways.TestADescriptorOutlastsItsWAR)
-//   - It deploys a Context of server.xml only at its start. Each Host that has the appBase deploys by itself.
+//   - It deploys a Context of server.xml only at its start, and does not start without its docBase.
+//     Each Host that has the appBase deploys by itself.
+//   - It unpacks the WAR of any docBase into the appBase, under the name of the context. It ignores the docBase of a descriptor
+//     if that lies in the appBase. (gateways.TestTheFolderOfAnOutsideWARStaysOnItsNode)
+//   - The poll of a Host also does the chores of its contexts, such as expiring sessions, unless those have a delay of their own.
+//     A new time of conf/context.xml makes it deploy all applications again. (gateways.TestAShortPollLeavesApplicationsAlone)
 //   - A Connector for AJP answers a ping without its secret. (gateways.TestATomcatWithAnotherHostAndAJP)
 //   - With undeployOldVersions it deletes a WAR like shop##1.war when a later one runs and it has no session of its own.
 //     It compares versions as strings, and gives a version only the descriptor of its own name. (gateways.TestTomcatsOwnDeletionOfAVersion)

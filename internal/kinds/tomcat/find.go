@@ -44,12 +44,15 @@ func (Gateway) InstallDirs(tree string) []string {
 // deployDelay is Tomcat's time between two scans of the appBase, and a margin.
 const deployDelay = 15 * time.Second
 
+const markerWarning = `Tomcat would deploy the directory .gatesync as an application: set deployIgnore="\.gatesync" on the Host in %s`
+
 // facts describe an installed Tomcat.
 type facts struct {
 	base, appBase string
 	conf          serverConf
 	owner         string
 	endpoints     []kind.Endpoint
+	isAssumed     bool // a dry run may not read the settings
 }
 
 // findBase returns the CATALINA_BASE in dir, or the usual one, and its unit.
@@ -101,7 +104,7 @@ func (Gateway) Find(ctx context.Context, m system.Machine, dir string, o kind.Op
 	} else if err != nil {
 		return kind.Plan{}, err
 	}
-	f := facts{base: base}
+	f := facts{base: base, isAssumed: assumed}
 	if f.conf, err = parse(serverXML, variablesOf(base, started)); err != nil {
 		return kind.Plan{}, fmt.Errorf("%s: %w", file, err)
 	}
@@ -119,6 +122,9 @@ func (Gateway) Find(ctx context.Context, m system.Machine, dir string, o kind.Op
 	if o.Poll > 0 {
 		if p.Tuning, err = f.tuning(file, serverXML, o.Poll, unit.Name); err != nil {
 			return kind.Plan{}, err
+		}
+		if !p.Tuning.Poll.IsShort() && changes(p.Tuning, ignoreAttribute) {
+			p.Warn(markerWarning, file)
 		}
 	}
 	if assumed {
@@ -155,8 +161,8 @@ func plan(f facts, o kind.Options) kind.Plan {
 		p.Note("there is no apply hook, because Tomcat deploys changed files itself")
 	}
 	ignored, err := regexp.MatchString("^(?:"+f.conf.host.DeployIgnore+")$", string(manifest.MarkerDir))
-	if err == nil && !ignored && o.Poll == 0 { // --poll sets it
-		p.Warn(`Tomcat would deploy the directory .gatesync as an application: set deployIgnore="\.gatesync" on the Host in %s`, file)
+	if isShort := o.Poll > 0 && o.Poll < stockPoll; err == nil && !ignored && !isShort { // a short poll sets it
+		p.Warn(markerWarning, file)
 	}
 	for _, advice := range adviceAbout(p.Trees[0].Path, f.conf.allHosts(), f.base) {
 		p.Warn("%s: %s", advice.What, advice.Remedy)

@@ -30,7 +30,7 @@ const (
 func (Gateway) ShortRollout(string) string { return kind.ShortAll }
 
 // Follow returns a follower that asks Tomcat, and reads its log. Settings that give Tomcat no time for a change get none.
-func (Gateway) Follow(t kind.Followed) artifact.Follower {
+func (g Gateway) Follow(t kind.Followed) artifact.Follower {
 	waits := artifact.Delay{Time: t.Delay}
 	if t.Delay == 0 {
 		return waits
@@ -39,8 +39,10 @@ func (Gateway) Follow(t kind.Followed) artifact.Follower {
 	dir, _ := lists.Find(t.Paths, func(p string) bool { return p != "" })
 	f := &follower{
 		Delay: waits, tree: t, dir: dir, base: vfs.NewGate(filepath.Dir(dir)),
-		parser: parser{isTree: func(dir string) bool { return isOneOf(dir, t.Paths) }},
-		traits: map[manifest.Path]traitsOf{}, descriptors: map[string]*descriptor{}, ownLogs: map[manifest.Path]map[logFile]reading{},
+		hasOtherWAR: g.UnpackedFolders(system.Machine{Proc: t.Proc}, t.Paths),
+		parser:      parser{isTree: func(dir string) bool { return isOneOf(dir, t.Paths) }},
+		traits:      map[manifest.Path]traitsOf{}, descriptors: map[string]*descriptor{}, ownLogs: map[manifest.Path]map[logFile]reading{},
+		removals: map[manifest.Path]manifest.Revision{},
 	}
 
 	// A node that catches up may meet the deletion of an earlier version before the first look.
@@ -58,6 +60,8 @@ type follower struct {
 	dir  string
 	base *vfs.Gate // for Tomcat's own files, which may lie on a mount that hangs
 
+	hasOtherWAR func(folder manifest.Path) bool // see kind.Unpacking
+
 	memory memory
 	saved  []byte // the applications as they were last saved
 	parser parser
@@ -73,12 +77,16 @@ type follower struct {
 	deployers   []installation                        // see installation.deployers
 	descriptors map[string]*descriptor                // by their paths
 	ownLogs     map[manifest.Path]map[logFile]reading // see readOwnLogs
+	removals    map[manifest.Path]manifest.Revision   // see noteRemovals
 
 	versions   *artifact.Versions // of the last step
 	retirement atomic.Pointer[retirement]
 	committed  atomic.Pointer[warIndex] // the last one that was needed
 	configured []string                 // see installation.configured
-	listedAt   time.Time                // when those were read
+	pins       pins
+	listedAt   time.Time // when those two were read
+	// cluster is the committed tree of the last look, or nil.
+	cluster atomic.Pointer[manifest.Manifest]
 
 	wasStopped bool      // at the last look
 	isDown     bool      // see isStopped
@@ -91,6 +99,7 @@ type follower struct {
 
 // Look implements artifact.Follower.
 func (f *follower) Look(facts artifact.Facts) artifact.Report {
+	f.cluster.Store(facts.View.Manifest)
 	isFirst := f.memory.WARs == nil
 	isNew := isFirst && !f.load()
 	mayHaveNewSettings := facts.Changed || facts.Stopped != f.wasStopped
@@ -211,7 +220,7 @@ func (f *follower) scan(now time.Time) bool {
 		return version{}
 	}
 	err := f.tree.Use(func(root vfs.FS) error {
-		files, err := readAppBase(root, f.tree.Ignore, known)
+		files, err := readAppBase(root, f.tree.Ignore, known, f.hasOtherWAR)
 		if err == nil {
 			f.files = files
 		}
@@ -230,7 +239,12 @@ func (f *follower) step(facts artifact.Facts, events []event, isFirst, isNew boo
 	now := facts.Now
 	f.memory.noteFiles(now, f.files, isFirst)
 	f.noteRetiredFolders(facts)
-	if err := f.tree.Use(func(root vfs.FS) error { f.noteFolders(facts, root); return nil }); err != nil {
+	err := f.tree.Use(func(root vfs.FS) error {
+		f.noteFolders(facts, root)
+		f.noteRemovals(facts, root)
+		return nil
+	})
+	if err != nil {
 		f.scanAt = now // the next look reports a tree that cannot be read
 	}
 
@@ -262,13 +276,19 @@ func (f *follower) step(facts artifact.Facts, events []event, isFirst, isNew boo
 	if facts.Stopped || hasStarted {
 		clear(f.memory.Started)
 	}
-	if f.tomcat.err == nil {
-		f.memory.noteRestarts(f.tomcat.whyRestart)
+	if ofStart, err := f.readContextsOfStart(); err == nil {
+		f.memory.noteRestarts(func(p manifest.Path) string { return f.tomcat.whyRestart(p, ofStart) })
 	}
+	f.noteHarm(now)
 	f.tendDescriptors(facts)
 	f.judgeAll(facts, len(events) > 0)
 	f.memory.notePassed(facts.View)
 	f.noteRetirement(facts)
+}
+
+func (f *follower) readContextsOfStart() ([]webContext, error) {
+	tomcat := f.tomcat
+	return vfs.Pass(f.base, "read", func() ([]webContext, error) { return tomcat.contextsOfStart(), tomcat.err }, nil)
 }
 
 // noteRetiredFolders gives each folder whose WAR is gone an application, and each deletion its revision.

@@ -14,7 +14,8 @@ import (
 // report completes that of the applications. isUntold is set if the tree cannot be read.
 func (f *follower) report(facts artifact.Facts, isUntold bool) artifact.Report {
 	r := f.memory.report(f.dir, func(p manifest.Path, app *application) source { return blamedSource(facts.View, p, app) })
-	f.addDescriptors(&r, facts.View)
+	f.addDescriptors(&r)
+	f.addKept(&r, facts.View)
 	r.Stopped, r.Versions = facts.Stopped, f.versions
 	f.runs.Note(r)
 

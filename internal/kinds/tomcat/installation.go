@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/host/system"
-	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -41,9 +41,52 @@ type installation struct {
 
 var errNoTomcat = errors.New("no conf/server.xml was found that has the tree as an appBase")
 
+// indirectError says that the tree is no appBase, and that Tomcat reads files of it for a context.
+type indirectError struct{ by declaration }
+
+func (e indirectError) Error() string {
+	return fmt.Sprintf("Tomcat reads the tree through %s, and not as an appBase", e.by)
+}
+
 // findInstallation returns the Tomcat of a tree that has some paths. earlier is what an earlier call has found, or zero.
 // The tree may be the target of a link, or lie outside of the base.
 func findInstallation(m system.Machine, paths []string, earlier installation) installation {
+	found := findAppBase(m, paths, earlier)
+	if !errors.Is(found.err, errNoTomcat) {
+		return found
+	}
+
+	for _, base := range lists.Filter(slices.Concat([]string{earlier.base}, runningBases(m), usualBases()), filepath.IsAbs) {
+		if reader, ok := earlier.indirectReader(m, base, lists.Filter(paths, filepath.IsAbs)); ok {
+			return reader
+		}
+	}
+	return found
+}
+
+// indirectReader returns the Tomcat of a base if the docBase of one of its contexts lies in a tree, or has the tree below it.
+func (in installation) indirectReader(m system.Machine, base string, paths []string) (installation, bool) {
+	if !system.Exists(filepath.Join(base, "conf")) {
+		return installation{}, false
+	}
+	l := in.nextLaunch(m, base)
+	conf, err := readServerConf(base, l)
+	if err != nil {
+		return installation{}, false
+	}
+
+	tomcat := newInstallation(base, l, conf, conf.host)
+	c, readsTree := lists.Find(tomcat.contexts(), func(c webContext) bool {
+		source := realpath.Of(c.source)
+		return slices.ContainsFunc(lists.Map(paths, realpath.Of), func(tree string) bool {
+			return system.IsBelow(tree, source) || system.IsBelow(source, tree)
+		})
+	})
+	return installation{base: base, launch: l, logs: tomcat.logs, err: indirectError{c.declaration}}, readsTree
+}
+
+// findAppBase is findInstallation for a tree that is the appBase of a Host.
+func findAppBase(m system.Machine, paths []string, earlier installation) installation {
 	paths = lists.Filter(paths, filepath.IsAbs)
 	above := lists.Map(paths, filepath.Dir)
 	if found, ok := earlier.firstWithTree(m, slices.Concat(above, []string{earlier.base}), paths); ok {
@@ -157,19 +200,24 @@ func (in installation) deploys(war manifest.Path) bool {
 	return in.err == nil && !isFalse(in.host.AutoDeploy) && !in.ignores(war)
 }
 
-// deployers returns this Tomcat once for each Host of any Service that has the tree as its appBase.
-func (in installation) deployers() (all []installation) {
-	tree := []string{system.Absolute(in.base, in.host.AppBase)}
+// appBase returns the directory from which the Host deploys.
+func (in installation) appBase() string { return system.Absolute(in.base, in.host.AppBase) }
+
+// eachHost returns this Tomcat once for each Host of any Service.
+func (in installation) eachHost() (all []installation) {
 	for _, s := range in.conf.services {
 		for _, host := range s.hosts {
-			if isOneOf(system.Absolute(in.base, host.AppBase), tree) {
-				one := in
-				one.conf.service, one.host = s, host
-				all = append(all, one)
-			}
+			one := in
+			one.conf.service, one.host = s, host
+			all = append(all, one)
 		}
 	}
 	return all
+}
+
+// deployers is eachHost for those that have the tree as their appBase.
+func (in installation) deployers() []installation {
+	return lists.Filter(in.eachHost(), func(d installation) bool { return isOneOf(d.appBase(), []string{in.appBase()}) })
 }
 
 // ignores reports whether deployIgnore names a file or a folder.
@@ -205,25 +253,6 @@ func (in installation) loopbackURL() (best *url.URL) {
 // descriptorDir returns the folder with the context descriptors of the Host.
 func (in installation) descriptorDir() string {
 	return system.Absolute(in.base, cmp.Or(in.host.XMLBase, filepath.Join("conf", in.conf.engine, in.host.Name)))
-}
-
-// hasOtherSource reports whether conf gives the context of a folder a docBase other than that folder or the WAR beside it.
-// Tomcat unpacks such a WAR into the appBase too, under the name of the context.
-func (in installation) hasOtherSource(dir manifest.Path) bool {
-	if in.err != nil {
-		return false
-	}
-
-	isOfFolder := func(c declaredContext) bool { return folderOf(warOf(c.Path)) == dir }
-	declared, isInServerXML := lists.Find(in.host.Contexts, isOfFolder)
-	if !isInServerXML {
-		descriptor := system.ContentOf(filepath.Join(in.descriptorDir(), string(dir)+".xml"))
-		_ = xmlcheck.NewDecoder(strings.NewReader(descriptor)).Decode(&declared) // unreadSettings reports a broken one
-	}
-
-	appBase := system.Absolute(in.base, in.host.AppBase)
-	source := strings.TrimSuffix(system.Absolute(appBase, declared.DocBase), ".war")
-	return declared.DocBase != "" && source != filepath.Join(appBase, string(dir))
 }
 
 // settingsOf returns what conf says about the context of a WAR.

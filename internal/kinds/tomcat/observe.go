@@ -217,7 +217,7 @@ func (f *follower) judgeDeletion(facts artifact.Facts, p manifest.Path, s sight,
 
 // remove removes the folder of a retired WAR, and returns what is left of it.
 func (f *follower) remove(app *application, dir manifest.Path, s sight) folder {
-	err := f.tree.Use(func(root vfs.FS) error { return removeUnpacked(root, dir) })
+	err := f.tree.Use(func(root vfs.FS) error { return removeUnpacked(root, dir, checkRemovable(root, f.dir)) })
 	if err != nil {
 		f.tree.Logger.Warn("cannot remove the folder that Tomcat has unpacked from a deleted WAR", "path", dir, "err", err)
 		app.nextAsk = s.now.Add(startTimeout)

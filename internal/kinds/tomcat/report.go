@@ -72,6 +72,13 @@ func (app *application) item(dir string, p manifest.Path, file source) artifact.
 		changed = filepath.Join(changed, webXML)
 	}
 
+	if app.whyHarms != "" {
+		it.State, it.Why = artifact.Refused, app.whyHarms
+		it.Advice = "Release it under the name that this context reads, and " + artifact.UndoAdvice(it.Revision == 0) + "."
+		it.Cause = it.Why
+		return it
+	}
+
 	isLoaded := app.State != artifact.Pending && app.State != artifact.Refused && !app.owesReload()
 	if isLoaded && app.whyRestart != "" {
 		it = it.UntilRestart()

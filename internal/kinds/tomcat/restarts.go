@@ -2,10 +2,8 @@ package tomcat
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -13,12 +11,11 @@ import (
 // Tomcat watches only what it has deployed itself, and no Context of server.xml.
 
 // whyRestart says which context keeps the earlier version of an application until a restart, or returns "".
-func (in installation) whyRestart(p manifest.Path) string {
-	for _, host := range in.conf.allHosts() {
-		for _, c := range host.Contexts {
-			if in.readsOnlyAtStart(host, c, p) {
-				return fmt.Sprintf("server.xml declares the Context with the path %q for it, which Tomcat deploys only at its start.", c.Path)
-			}
+// ofStart is the result of contextsOfStart.
+func (in installation) whyRestart(p manifest.Path, ofStart []webContext) string {
+	for _, c := range ofStart {
+		if in.readsOnlyAtStart(c, p) {
+			return fmt.Sprintf("server.xml declares the Context with the path %q for it, which Tomcat deploys only at its start.", c.Path)
 		}
 	}
 
@@ -31,23 +28,14 @@ func (in installation) whyRestart(p manifest.Path) string {
 }
 
 // readsOnlyAtStart reports whether a declared context serves an application, and does not notice its change.
-func (in installation) readsOnlyAtStart(host virtualHost, c declaredContext, p manifest.Path) bool {
-	own := folderOf(warOf(strings.TrimSuffix(c.Path, "/")))
-	docBase := c.DocBase
-	if docBase == "" {
-		docBase = string(own)
-	}
-
-	source := filepath.Clean(system.Absolute(system.Absolute(in.base, host.AppBase), docBase))
-	folder := filepath.Join(system.Absolute(in.base, in.host.AppBase), string(folderOf(p)))
-	isInTree := isOneOf(filepath.Dir(source), []string{filepath.Dir(folder)})
-	if !isInTree || strings.TrimSuffix(filepath.Base(source), ".war") != filepath.Base(folder) {
+func (in installation) readsOnlyAtStart(c webContext, p manifest.Path) bool {
+	if !c.readsApplication(p) {
 		return false
 	}
 
 	// A reloadable context watches the classes in its folder. A WAR gets there only if Tomcat also deploys it under its own name.
-	isUnpackedAgain := own != folderOf(p) && in.deploys(p) && !isFalse(in.host.UnpackWARs)
-	watchesCode := isTrue(c.Reloadable) && !strings.HasSuffix(source, ".war")
+	isUnpackedAgain := c.name != folderOf(p) && in.deploys(p) && !isFalse(in.host.UnpackWARs)
+	watchesCode := isTrue(c.Reloadable) && !strings.HasSuffix(c.source, ".war")
 	return !watchesCode || isWAR(p) && !isUnpackedAgain
 }
 

@@ -1,10 +1,9 @@
 package tomcat
 
 import (
+	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
@@ -63,24 +62,59 @@ func (in installation) whyRisksVersion() string {
 	return ""
 }
 
-// configured returns the applications that have a Context in conf. That applies only to the version with its own name.
-func (in installation) configured() (applications []string) {
-	for _, c := range in.host.Contexts {
-		applications = lists.AppendNew(applications, strings.TrimSuffix(c.Path, "/")+"/")
-	}
-
-	entries, _ := os.ReadDir(in.descriptorDir()) // Tomcat makes the folder at its first start
-	for _, e := range entries {
-		name, isDescriptor := strings.CutSuffix(e.Name(), ".xml")
-		if !isDescriptor {
-			continue
+// configured returns the applications that a context needs under their present names, or that have its settings.
+func (in installation) configured(contexts []webContext) (applications []string) {
+	for _, c := range contexts {
+		if c.isOfTree && c.origin != inLink && !in.isCopied(c) {
+			applications = lists.AppendNew(applications, applicationOf(c.name))
 		}
-		d := descriptor{Folder: manifest.Path(name)}
-		if err := d.read(in.descriptorDir() + "/" + e.Name()); err != nil || !in.isCopy(d) {
-			applications = lists.AppendNew(applications, applicationOf(d.Folder))
-		}
+		applications = lists.AppendNew(applications, lists.Map(in.pinnedBy(c), applicationOf)...)
 	}
 	return applications
+}
+
+// isCopied reports whether the descriptor of a context is Tomcat's copy of the application's own.
+func (in installation) isCopied(c webContext) bool {
+	d := descriptor{Folder: c.name}
+	return c.origin == inDescriptor && d.read(c.file) == nil && in.isCopy(d)
+}
+
+// pins has the WARs and folders that Tomcat must not delete, each with a context that needs it.
+type pins map[manifest.Path]declaration
+
+func (in installation) pinsOf(contexts []webContext) pins {
+	found := pins{}
+	for _, c := range contexts {
+		for _, p := range in.pinnedBy(c) {
+			found[folderOf(p)] = c.declaration
+		}
+	}
+	return found
+}
+
+// whyHarms says which context loses its files if Tomcat runs a version, or returns "".
+func (all pins) whyHarms(p manifest.Path) string {
+	for _, pinned := range slices.Sorted(maps.Keys(all)) {
+		if applicationOf(pinned) == applicationOf(p) && versionOf(pinned) < versionOf(p) {
+			return fmt.Sprintf("Tomcat deletes %q for this later version, although %s needs it.", pinned, all[pinned])
+		}
+	}
+	return ""
+}
+
+// noteHarm marks the versions for which Tomcat deletes a file that a context needs. Their names may be the operator's own.
+func (f *follower) noteHarm(now time.Time) {
+	deletesVersions := f.tomcat.err == nil && isTrue(f.tomcat.host.UndeployOld)
+	if deletesVersions {
+		_ = f.readContexts(now) // after an error, the last result counts
+	}
+
+	for p, app := range f.memory.WARs {
+		app.whyHarms = ""
+		if deletesVersions && !app.isGone() {
+			app.whyHarms = f.pins.whyHarms(p)
+		}
+	}
 }
 
 // readVersions returns whether this Tomcat can take a new version.
@@ -97,29 +131,35 @@ func (f *follower) readVersions(now time.Time) *artifact.Versions {
 		return &artifact.Versions{Obstacle: why, Retires: true}
 	}
 
-	configured, err := f.readConfigured(now)
-	switch {
+	switch err := f.readContexts(now); {
 	case err != nil:
 		return &artifact.Versions{Obstacle: "Tomcat's settings cannot be read: " + err.Error(), Retires: true}
-	case len(configured) > artifact.MaxLacks:
+	case len(f.configured) > artifact.MaxLacks:
 		return &artifact.Versions{Obstacle: "too many applications have a Context in Tomcat's conf", Retires: true}
 	}
-	return &artifact.Versions{Configured: configured, Retires: true}
+	return &artifact.Versions{Configured: f.configured, Retires: true}
 }
 
-// readConfigured returns the applications that have a Context in conf, as of listInterval ago at most.
-func (f *follower) readConfigured(now time.Time) ([]string, error) {
+// readContexts renews configured and pins, unless they are younger than listInterval.
+func (f *follower) readContexts(now time.Time) error {
 	if now.Sub(f.listedAt).Abs() < listInterval {
-		return f.configured, nil
+		return nil
 	}
 
+	type result struct {
+		configured []string
+		pins       pins
+	}
 	tomcat := f.tomcat
-	configured, err := vfs.Pass(f.base, "read", func() ([]string, error) { return tomcat.configured(), nil }, nil)
+	read, err := vfs.Pass(f.base, "read", func() (result, error) {
+		contexts := tomcat.contexts()
+		return result{tomcat.configured(contexts), tomcat.pinsOf(contexts)}, nil
+	}, nil)
 	f.polls.hasPolled() // this listing of the descriptors is no poll
 	if err == nil {
-		f.configured, f.listedAt = configured, now
+		f.configured, f.pins, f.listedAt = read.configured, read.pins, now
 	}
-	return configured, err
+	return err
 }
 
 // indexOf returns the index of a committed tree. The manifest of a view is immutable, so one walk serves all looks at its revision.

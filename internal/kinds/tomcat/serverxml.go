@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/webprobe"
 	"github.com/gatesync/gatesync/internal/kinds/xmlcheck"
 )
@@ -45,6 +46,27 @@ type declaredContext struct {
 	Path       string `xml:"path,attr"`
 	DocBase    string `xml:"docBase,attr"`
 	Reloadable string `xml:"reloadable,attr"`
+	UnpackWAR  string `xml:"unpackWAR,attr"`
+
+	// Resources adds the files of other places to the context.
+	Resources struct {
+		Sets []resourceSet `xml:",any"`
+	}
+}
+
+// resourceSet is an element like PreResources.
+type resourceSet struct {
+	Base string `xml:"base,attr"`
+}
+
+// expand replaces the variables of a context.
+func (c declaredContext) expand(values variables) declaredContext {
+	c.Path = values.expand(c.Path)
+	c.DocBase = values.expand(c.DocBase)
+	c.Reloadable = values.expand(c.Reloadable)
+	c.UnpackWAR = values.expand(c.UnpackWAR)
+	c.Resources.Sets = lists.Map(c.Resources.Sets, func(set resourceSet) resourceSet { return resourceSet{Base: values.expand(set.Base)} })
+	return c
 }
 
 // service is a Service of server.xml. Its Connectors reach only its own hosts.
@@ -68,6 +90,7 @@ type serverConf struct {
 	hasOtherHosts bool
 	// lacksTrackers is set for Tomcat 7 and earlier, which unpack a WAR without a tracker.
 	lacksTrackers bool
+	values        variables // for the descriptors
 }
 
 // connector is a Connector of server.xml.
@@ -119,6 +142,7 @@ func parse(serverXML []byte, values variables) (conf serverConf, err error) {
 	}
 
 	conf.service = conf.services[0]
+	conf.values = values
 	conf.hasOtherHosts = len(conf.allHosts()) > 1
 	conf.lacksTrackers = slices.Contains(server.Listeners, listener{Class: jasperListener})
 	if strings.Contains(conf.host.AppBase, "${") {
@@ -134,8 +158,8 @@ func missingHost(serverXML []byte) error {
 		return errors.New("it has no Host")
 	}
 	return errors.New("it has no Host, probably because that is in an XML entity, which gatesync does not read: " +
-		"move the Host into this file. Or use --tree in place of --gateway and --poll, and set backgroundProcessorDelay, " +
-		"deployIgnore and failCtxIfServletStartFails on the Host by hand (docs/deploying.md#a-short-poll)")
+		"move the Host into this file. Or use --tree in place of --gateway and --poll, and make the edits of --poll by hand " +
+		"(docs/deploying.md#a-short-poll)")
 }
 
 // allHosts returns the hosts of each Service.
@@ -163,7 +187,7 @@ func (e serviceElement) read(portOffset string, values variables) service {
 		hosts[i].Delay = expand(h.Delay)
 		hosts[i].engineDelay = expand(e.Engine.Delay)
 		for j, c := range h.Contexts {
-			h.Contexts[j] = declaredContext{Path: expand(c.Path), DocBase: expand(c.DocBase), Reloadable: expand(c.Reloadable)}
+			h.Contexts[j] = c.expand(values)
 		}
 	}
 

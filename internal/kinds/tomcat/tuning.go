@@ -1,14 +1,20 @@
 package tomcat
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/kinds/xmledit"
@@ -19,6 +25,11 @@ import (
 
 // stockPoll is that of an Engine whose settings name none.
 const stockPoll = 10 * time.Second
+
+const (
+	delayAttribute  = "backgroundProcessorDelay"
+	ignoreAttribute = "deployIgnore"
+)
 
 var _ kind.Tunable = Gateway{}
 
@@ -46,14 +57,22 @@ func (h virtualHost) poll() time.Duration {
 	return stockPoll
 }
 
-// tuning returns the edit of server.xml for a poll.
+// tuning returns the edits for a poll. Those for the stock poll undo the others.
 func (f facts) tuning(file string, serverXML []byte, poll time.Duration, unit string) (kind.Tuning, error) {
 	tuning, err := kind.NewTuning(kind.Poll{Dir: f.base, Every: poll, Stock: stockPoll}, unit)
 	if err != nil {
 		return kind.Tuning{}, err
 	}
 
-	edit, err := f.editForPoll(file, serverXML, poll)
+	// The contexts come first, so that no failure leaves them with the short poll.
+	defaults := filepath.Join(f.base, "conf", "context.xml")
+	edit, err := f.editContexts(defaults, file, tuning.Poll)
+	if isUnseen := f.isAssumed && errors.Is(err, fs.ErrPermission); err != nil && !isUnseen {
+		return kind.Tuning{}, fmt.Errorf("--poll: %s cannot be edited: %w", defaults, err)
+	}
+	tuning.Add(edit)
+
+	edit, err = f.editHosts(file, serverXML, tuning.Poll)
 	if err != nil {
 		return kind.Tuning{}, fmt.Errorf("--poll: %s cannot be edited: %w", file, err)
 	}
@@ -61,39 +80,168 @@ func (f facts) tuning(file string, serverXML []byte, poll time.Duration, unit st
 	return tuning, nil
 }
 
-// editForPoll gives the hosts of the tree a poll, and the settings that go with it. It leaves the Engine alone,
-// because that also times the other hosts.
-func (f facts) editForPoll(file string, serverXML []byte, poll time.Duration) (kind.FileEdit, error) {
-	root, err := xmledit.Parse(serverXML)
+// changes reports whether some edits change an attribute.
+func changes(tuning kind.Tuning, attribute string) bool {
+	return slices.ContainsFunc(tuning.Files, func(edit kind.FileEdit) bool {
+		return slices.ContainsFunc(edit.Changes, func(c kind.SettingChange) bool { return c.Name == attribute })
+	})
+}
+
+// settingsFile is a file under edit.
+type settingsFile struct {
+	kind.FileEdit
+	root *xmledit.Element
+	// copies has the roots of the file as it was before each earlier edit. They show which settings are not the operator's.
+	copies []*xmledit.Element
+}
+
+func openSettings(path string, content []byte) (*settingsFile, error) {
+	root, err := xmledit.Parse(content)
+	if err != nil {
+		return nil, err
+	}
+
+	file := &settingsFile{FileEdit: kind.FileEdit{Path: path, Before: content}, root: root}
+	dir, name := filepath.Split(system.Resolved(path))
+	neighbours, _ := os.ReadDir(dir) // without copies, all settings are the operator's
+	for _, e := range neighbours {
+		if !strings.HasPrefix(e.Name(), name+kind.CopySuffix) {
+			continue
+		}
+		if earlier, err := xmledit.Parse([]byte(system.ContentOf(dir + e.Name()))); err == nil {
+			file.copies = append(file.copies, earlier)
+		}
+	}
+	return file, nil
+}
+
+// set gives an element an attribute, or removes that if the value is empty.
+func (s *settingsFile) set(e *xmledit.Element, name, value string) {
+	old := e.Attribute(name)
+	switch value {
+	case old:
+		return
+	case "":
+		e.RemoveAttribute(name)
+	default:
+		e.SetAttribute(name, value)
+	}
+	s.Changes = append(s.Changes, kind.SettingChange{Name: name, From: old, To: value})
+}
+
+// undo gives an attribute the value of an earlier element, if edited makes the present value of that.
+func (s *settingsFile) undo(e *xmledit.Element, earlier []*xmledit.Element, name string, edited func(string) string) {
+	present := e.Attribute(name)
+	for _, was := range earlier {
+		if old := was.Attribute(name); old != present && edited(old) == present {
+			s.set(e, name, old)
+			return
+		}
+	}
+}
+
+func (s *settingsFile) edit() kind.FileEdit {
+	s.After = s.root.Document()
+	return s.FileEdit
+}
+
+// editContexts gives all contexts the timer that they have had from the Engine. Otherwise each poll of their Host would also do their
+// chores, and expiring sessions loads each stored one. Unlike a setting of the Manager, this also holds for an application's own Manager.
+func (f facts) editContexts(path, model string, poll kind.Poll) (kind.FileEdit, error) {
+	const blank = "<Context/>\n"
+	content, err := os.ReadFile(path)
+	isNew := errors.Is(err, fs.ErrNotExist)
+	if isNew {
+		content = []byte(blank)
+	} else if err != nil {
+		return kind.FileEdit{}, err
+	}
+
+	file, err := openSettings(path, content)
 	if err != nil {
 		return kind.FileEdit{}, err
 	}
-	elements, hosts := root.Find("Service", "Engine", "Host"), f.conf.allHosts()
+	file.KeepsTime = true
+	if isNew {
+		file.Before, file.Model = nil, model
+	}
+
+	delay := secondsOf(virtualHost{engineDelay: f.conf.host.engineDelay}.poll())
+	withDelay := func(old string) string {
+		if seconds, err := strconv.Atoi(cmp.Or(old, "0")); err != nil || seconds > 0 {
+			return old
+		}
+		return delay
+	}
+
+	switch isOwnFile := string(content) == `<Context `+delayAttribute+`="`+delay+`"/>`+"\n"; {
+	case poll.IsShort():
+		file.set(file.root, delayAttribute, withDelay(file.root.Attribute(delayAttribute)))
+	case isOwnFile: // it stays, because a running Tomcat would undeploy all applications without it
+		file.set(file.root, delayAttribute, "")
+	default:
+		file.undo(file.root, file.copies, delayAttribute, withDelay)
+	}
+	return file.edit(), nil
+}
+
+// editHosts gives the hosts of the tree a poll. It leaves the Engine alone, because that also times the other hosts.
+func (f facts) editHosts(path string, serverXML []byte, poll kind.Poll) (kind.FileEdit, error) {
+	file, err := openSettings(path, serverXML)
+	if err != nil {
+		return kind.FileEdit{}, err
+	}
+	elements, hosts := hostsIn(file.root), f.conf.allHosts()
 	if len(elements) != len(hosts) {
 		return kind.FileEdit{}, errors.New("its hosts cannot be told apart")
 	}
 
-	edit := kind.FileEdit{Path: file, Before: serverXML}
 	for i, host := range hosts {
-		if !isOneOf(system.Absolute(f.base, host.AppBase), []string{f.appBase}) {
-			continue
-		}
-
-		set := func(name, value string) {
-			if old := elements[i].Attribute(name); old != value {
-				elements[i].SetAttribute(name, value)
-				edit.Changes = append(edit.Changes, kind.SettingChange{Name: name, From: old, To: value})
-			}
-		}
-		set("backgroundProcessorDelay", strconv.Itoa(int(poll.Seconds())))
-		set("failCtxIfServletStartFails", "true")
-		if skipsMarker := (installation{host: host}).ignores(manifest.MarkerDir); !skipsMarker {
-			set("deployIgnore", withMarker(elements[i].Attribute("deployIgnore")))
+		switch {
+		case !isOneOf(system.Absolute(f.base, host.AppBase), []string{f.appBase}):
+		case poll.IsShort():
+			file.shorten(elements[i], host, poll.Every)
+		default:
+			file.restore(elements[i], host)
 		}
 	}
+	return file.edit(), nil
+}
 
-	edit.After = root.Document()
-	return edit, nil
+func hostsIn(server *xmledit.Element) []*xmledit.Element {
+	return server.Find("Service", "Engine", "Host")
+}
+
+func secondsOf(d time.Duration) string { return strconv.Itoa(int(d.Seconds())) }
+
+func (s *settingsFile) shorten(e *xmledit.Element, host virtualHost, poll time.Duration) {
+	s.set(e, delayAttribute, secondsOf(poll))
+	if skipsMarker := (installation{host: host}).ignores(manifest.MarkerDir); !skipsMarker {
+		s.set(e, ignoreAttribute, withMarker(e.Attribute(ignoreAttribute)))
+	}
+}
+
+// restore gives a Host the stock poll, and takes back what an earlier --poll has set with its own.
+func (s *settingsFile) restore(e *xmledit.Element, host virtualHost) {
+	var earlier []*xmledit.Element
+	for _, server := range s.copies {
+		isSame := func(other *xmledit.Element) bool { return other.Attribute("name") == e.Attribute("name") }
+		earlier = append(earlier, lists.Filter(hostsIn(server), isSame)...)
+	}
+
+	hadStockDelay := func(was *xmledit.Element) bool { return was.Attribute(delayAttribute) == secondsOf(stockPoll) }
+	switch ofEngine := (virtualHost{engineDelay: host.engineDelay}).poll(); {
+	case host.poll() == stockPoll:
+	case ofEngine != stockPoll, slices.ContainsFunc(earlier, hadStockDelay):
+		s.set(e, delayAttribute, secondsOf(stockPoll))
+	default:
+		s.set(e, delayAttribute, "")
+	}
+
+	s.undo(e, earlier, ignoreAttribute, withMarker)
+	if !isTrue(host.UndeployOld) { // --poll of version 1.7.0 has set it, and only a release without turns needs it
+		s.undo(e, earlier, "failCtxIfServletStartFails", func(string) string { return "true" })
+	}
 }
 
 // withMarker adds gatesync's directory to a value of deployIgnore. It comes first, so that no flag of the pattern applies to it.

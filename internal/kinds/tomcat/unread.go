@@ -29,7 +29,8 @@ func (in installation) unreadSettings() []error {
 	_, ofProperties := readProperties(in.launch.definitions(in.base).propertiesFile(in.base))
 	_, ofLogging := readProperties(loggingFileOf(in.base, in.launch))
 	failures := []error{ofProperties, ofLogging}
-	if !errors.Is(in.err, errNoTomcat) && !errors.Is(in.err, fs.ErrNotExist) {
+	_, isIndirect := errors.AsType[indirectError](in.err)
+	if !isIndirect && !errors.Is(in.err, errNoTomcat) && !errors.Is(in.err, fs.ErrNotExist) {
 		failures = append(failures, in.err)
 	}
 

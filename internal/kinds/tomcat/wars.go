@@ -78,6 +78,8 @@ type application struct {
 	polls   int       // see notePoll
 	// whyRestart says which context runs an earlier version until a restart, or is "".
 	whyRestart string
+	// whyHarms says which context loses its files because of this version, or is "".
+	whyHarms string
 	// isInDoubt is set during one step if a deployment that begins in it may be that of the version before.
 	isInDoubt bool
 }

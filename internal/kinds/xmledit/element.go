@@ -80,6 +80,18 @@ func (e *Element) SetAttribute(name, value string) {
 	e.doc.replace(span{end, end}, " "+name+`="`+value+`"`)
 }
 
+// RemoveAttribute removes an attribute with the white space before it. It undoes the SetAttribute that has added it.
+func (e *Element) RemoveAttribute(name string) {
+	value, exists := e.valueOf(name)
+	if !exists {
+		return
+	}
+
+	beforeValue := strings.TrimRight(e.doc.plain[:value.from-len(`"`)], "="+blanks)
+	beforeName := strings.TrimRight(strings.TrimSuffix(beforeValue, name), blanks)
+	e.doc.replace(span{len(beforeName), value.to + len(`"`)}, "")
+}
+
 // Text returns the element's own text, without the white space around its parts.
 func (e *Element) Text() string {
 	var text strings.Builder

@@ -83,7 +83,7 @@ func HeldActions(guard string) []string {
 	switch {
 	case guard == "root" || guard == "unfit" || guard == "volume" || strings.HasPrefix(guard, "unread"):
 		return nil
-	case guard == "unlinked":
+	case guard == "unlinked", guard == "unpacked":
 		return []string{"retry"}
 	case guard == "gateway": // an approval would break the other gateways too, so only a person who knows better types it
 		return []string{"restore"}

@@ -15,8 +15,10 @@ import (
 	"github.com/gatesync/gatesync/internal/datadir"
 	"github.com/gatesync/gatesync/internal/datadir/brief"
 	"github.com/gatesync/gatesync/internal/host/access"
+	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds"
+	"github.com/gatesync/gatesync/internal/kinds/kind"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/internal/trees/relocate"
 	"github.com/gatesync/gatesync/manifest"
@@ -175,6 +177,7 @@ func (p *parts) loopSettings(t config.Tree, dir *directory, versions *upgrade) l
 	c := loop.Config{
 		Adopt: n.File.Adopt && !dir.detached, WholeImport: true, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t),
 		LostLock: n.LostLock, History: p.mounts.keptCommits, Drafts: t.Hooks.AwaitsWriters() && !n.DryRun, BusyAfter: quiet.Busy,
+		Refreshed: n.refreshedFiles(t),
 	}
 	if t.Hooks.AwaitsEvidence() {
 		c.BusyAfter, c.IsRoutine = busyAfter, n.routineFiles(t)
@@ -235,6 +238,9 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 	w.OpenDocuments = openfile.HasDocuments(t.Preset)
 	if t.ModeMask != 0 {
 		w.ModeMask = worktree.DefaultModeMask &^ uint32(t.ModeMask)
+	}
+	if gateway, unpacks := kinds.Named(t.Preset).(kind.Unpacking); unpacks {
+		w.HasOtherWAR = gateway.UnpackedFolders(system.Machine{Proc: n.Host.Proc()}, []string{t.Link, t.Path})
 	}
 	if manifest.Refuses(t.Preset) {
 		w.Earlier = (&versionHistory{tree: t.Name, log: n.Log, of: map[manifest.Path][]manifest.Entry{}}).Earlier
