@@ -29,12 +29,12 @@ type Explanation struct {
 
 // Explain returns what is known about a path.
 func (l *Loop) Explain(p manifest.Path) Explanation {
-	e := Explanation{Settling: !l.mayAct(), RootLost: l.root.lostWhy, Note: l.notes.current(p, l.view.Manifest)}
+	e := Explanation{Settling: !l.mayAct(), RootLost: l.root.lostWhy, Note: l.notes.current(p, l.view.Manifest, l.deletions.holds.passed)}
 	e.Ancestor, _ = l.anc.Get(p)
 	e.Committed, _ = l.view.Manifest.Get(p)
 	for dir := p.Dir(); dir != "" && e.Above == ""; dir = dir.Dir() {
 		if _, held := l.notes.get(dir); held {
-			e.Above, e.AboveNote = dir, l.notes.current(dir, l.view.Manifest)
+			e.Above, e.AboveNote = dir, l.notes.current(dir, l.view.Manifest, l.deletions.holds.passed)
 		}
 	}
 	for _, t := range l.root.unread {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/deletions"
 	"github.com/gatesync/gatesync/syncer/repair"
@@ -25,6 +26,7 @@ type heldDeletions struct {
 	touched time.Time                   // when a deletion was last held, decided or released
 
 	elsewhere int // files that other nodes had lost when the last one was held
+	passed    int // deletions of the window that were committed when the first was held
 
 	changed  bool      // files have arrived or come back since the last review
 	reviewed time.Time // when that was
@@ -51,6 +53,7 @@ func (n Note) isAboveLimit() bool {
 func (h *heldDeletions) add(f deletions.Missing, j judgement) {
 	if len(h.went) == 0 {
 		*h = heldDeletions{went: map[manifest.Path]time.Time{}, size: j.Size, resumed: h.resumed, changed: h.changed, agreed: h.agreed}
+		h.passed = lists.Count(j.change.Missing, func(m deletions.Missing) bool { return m.Stage == deletions.Done })
 	}
 	h.went[f.Path], h.lost, h.emptied = f.Went, j.Lost, h.emptied || j.Emptied
 	h.elsewhere = j.change.LostElsewhere
@@ -189,7 +192,7 @@ func (s Status) CurrentNotes() map[manifest.Path]Note {
 	if s.committed == nil {
 		return s.Notes
 	}
-	notes, why := maps.Clone(s.Notes), heldDeletionReason(s.Notes, s.committed)
+	notes, why := maps.Clone(s.Notes), heldDeletionReason(s.Notes, s.committed, s.passed)
 	for p, n := range notes {
 		switch {
 		case n.isAboveLimit():
@@ -203,26 +206,31 @@ func (s Status) CurrentNotes() map[manifest.Path]Note {
 }
 
 // current returns the note of p as CurrentNotes has it.
-func (m *noteMap) current(p manifest.Path, committed *manifest.Manifest) Note {
+func (m *noteMap) current(p manifest.Path, committed *manifest.Manifest, passed int) Note {
 	n := m.at(p)
 	switch {
 	case n.isAboveLimit():
-		n.Reason = repair.Plain(heldDeletionReason(m.byPath, committed))
+		n.Reason = repair.Plain(heldDeletionReason(m.byPath, committed, passed))
 	case n.holdsDeletion():
 		n.Reason = n.Reason.For(p)
 	}
 	return n
 }
 
-// heldDeletionReason says how many of the committed files are missing here and held.
-func heldDeletionReason(notes map[manifest.Path]Note, committed *manifest.Manifest) string {
+// heldDeletionReason says how many of the committed files are missing here and held. passed is heldDeletions.passed.
+func heldDeletionReason(notes map[manifest.Path]Note, committed *manifest.Manifest, passed int) string {
 	held := 0
 	for p, n := range notes {
 		if n.holdsDeletion() && committed.Entry(p).IsLeaf() {
 			held++
 		}
 	}
-	return fmt.Sprintf("%d of %d files disappeared; a release that runs under `gatesync deploy` is not held", held, committed.Leaves())
+
+	why := fmt.Sprintf("%d of %d files disappeared", held+passed, committed.Leaves()+passed)
+	if passed > 0 {
+		why += fmt.Sprintf(", and all nodes have lost the first %d", passed)
+	}
+	return why + "; if that is a release, run the next one under `gatesync deploy`"
 }
 
 // SetDeleteLimit replaces the limit of the deletion guard. As after a restart, a higher one releases nothing that is held.

@@ -58,6 +58,7 @@ type Status struct {
 	Displaced []manifest.Path
 
 	committed *manifest.Manifest // for CurrentNotes
+	passed    int                // likewise
 
 	// Old counts the paths of a restore that should take the gateway out of service, and those that may turn out so.
 	Old       int
@@ -149,6 +150,7 @@ func (l *Loop) Status() Status {
 	if len(sum.byGuard[GuardMassDelete]) > 0 {
 		h := &l.deletions.holds
 		s.committed, s.Reviewing = l.view.Manifest, len(h.went) > 0 && (h.changed || h.waiting)
+		s.passed = h.passed
 	}
 	for p := range t.unsent.backwards() {
 		s.UnsentWhy = l.works.get(p).trouble.why

@@ -28,7 +28,7 @@ func (a *app) readCurrentNode(ctx context.Context, fn nodeFunc) error {
 }
 
 // showPreview prints what approve or restore would do. It fails if a tree would refuse the command.
-func (a *app) showPreview(res *pb.ResolveResponse, verb string) (failed error) {
+func (a *app) showPreview(res *pb.ResolveResponse, verb string, accidents []client.Accident) (failed error) {
 	if len(res.GetFailed()) > 0 {
 		failed = fmt.Errorf("%s would fail: %s", verb, strings.Join(res.GetFailed(), "; "))
 	}
@@ -36,6 +36,8 @@ func (a *app) showPreview(res *pb.ResolveResponse, verb string) (failed error) {
 		Tree string `json:"tree"`
 		jsonPath
 		Effect string `json:"effect"`
+		// IsEverywhere is set for a file that a restore commits again.
+		IsEverywhere bool `json:"on_all_nodes,omitempty"`
 	}
 	changes, rows := []change{}, [][]string{{"TREE", "WOULD", "PATH"}}
 	var wholeTrees []string
@@ -48,17 +50,28 @@ func (a *app) showPreview(res *pb.ResolveResponse, verb string) (failed error) {
 		if verb == "restore" {
 			effect = cmp.Or(map[string]string{"add": "remove", "delete": "recreate"}[effect], "replace")
 		}
-		changes = append(changes, change{x.GetTree(), newJSONPath(x.GetPath()), effect})
+		changes = append(changes, change{x.GetTree(), newJSONPath(x.GetPath()), effect, false})
 		rows = append(rows, []string{x.GetTree(), effect, heldGroup{first: x}.path()})
 	}
+	held := len(changes)
+	for _, accident := range accidents {
+		for _, ch := range accident.Files() {
+			changes = append(changes, change{accident.Tree, newJSONPath([]byte(ch.Path)), "recreate", true})
+			rows = append(rows, []string{accident.Tree, "recreate everywhere", text.Path(string(ch.Path))})
+		}
+	}
+
 	switch {
 	case len(changes) > 0:
 		where := "on all nodes, unless a check refuses that"
 		if verb == "restore" {
 			where = "on " + cmp.Or(a.otherNode, "this node") + " only"
 		}
+		if len(changes) > held {
+			where += ", and bring back " + text.Plural(len(changes)-held, "file") + " on all nodes"
+		}
 		table(a.textOut(), rows)
-		fmt.Fprintf(a.textOut(), "dry run: %s would change %s %s\n", verb, text.HeldScope(uint64(len(changes)), wholeTrees), where)
+		fmt.Fprintf(a.textOut(), "dry run: %s would change %s %s\n", verb, text.HeldScope(uint64(held), wholeTrees), where)
 	case failed == nil:
 		fmt.Fprintln(a.textOut(), "nothing to do:", a.fromOtherNode(res.GetNote()))
 	}

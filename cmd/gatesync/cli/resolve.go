@@ -33,8 +33,10 @@ func (a *app) restoreCmd() *cobra.Command {
 		"Discard the held changes (see `gatesync held`) at and below the given paths, by\n"+
 			"writing the cluster's files again. Without PATH, discard all of them. The\n"+
 			"local content becomes a saved copy (see `gatesync conflicts`).\n\n"+
-			"This command commits nothing. The changes that it leaves stay held until you discard\n"+
-			"or approve them. Without PATH, it refuses to remove a tree's first import.\n\n"+
+			"If a mass deletion is held, the deletions of the minute before it may have reached\n"+
+			"all nodes. A new revision then brings those files back. Nothing else is committed.\n\n"+
+			"The changes that it leaves stay held until you discard or approve them. Without\n"+
+			"PATH, it refuses to remove a tree's first import.\n\n"+
 			"To undo a committed change, use `gatesync revert`. For a backup, use\n`gatesync restore-cluster`.", "put back")
 }
 
@@ -107,13 +109,21 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 		if req.GetTree() != "" {
 			on.trees = []string{req.GetTree()}
 		}
-		here := a.changeNode
+		here, isHere := a.changeNode, a.isHere(on)
 		if dryRun {
 			here, req.Action = a.readCurrentNode, repair.Preview+verb
 		}
 		return a.onNodes(cmd.Context(), on, here, func(ctx context.Context, a *app, c pb.LocalClient) error {
 			if err := locate(ctx, c); err != nil {
 				return err
+			}
+			restore := restoring{holder: c, isHere: isHere}
+			var accidents []client.Accident
+			var err error
+			if verb == "restore" {
+				if accidents, err = a.findAccidents(ctx, restore, req); err != nil {
+					return err
+				}
 			}
 			res, err := c.Resolve(ctx, req)
 			if err != nil {
@@ -124,12 +134,16 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 			}
 			defer printOptional(a.Stderr, "%s\n", strings.Join(listOf(res.GetHints(), a.advise), "\n"))
 			if dryRun {
-				return a.showPreview(res, verb)
+				return a.showPreview(res, verb, accidents)
 			}
 			if on.all { // the second line points to the other nodes, which get the command too
 				res.Note, _, _ = strings.Cut(res.GetNote(), "\n")
 			}
-			return a.showResolved(res, verb, done)
+			if res.GetResolved() == 0 {
+				accidents = nil
+			}
+			broughtBack, err := a.undoAccidents(ctx, restore, accidents)
+			return errors.Join(a.showResolved(res, verb, done, broughtBack), err)
 		})
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -145,7 +159,7 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 }
 
 // showResolved prints the result of approve, restore or retry. It fails if any tree has failed.
-func (a *app) showResolved(res *pb.ResolveResponse, verb, done string) error {
+func (a *app) showResolved(res *pb.ResolveResponse, verb, done string, broughtBack int) error {
 	var failed error
 	if len(res.GetFailed()) > 0 {
 		failed = fmt.Errorf("failed in some trees: %s", strings.Join(res.GetFailed(), "; "))
@@ -167,5 +181,7 @@ func (a *app) showResolved(res *pb.ResolveResponse, verb, done string) error {
 	return errors.Join(failed, a.printFacts(struct {
 		Resolved uint64   `json:"resolved"`
 		Again    []string `json:"started_again,omitempty"`
-	}{res.GetResolved(), res.GetAgain()}))
+		// BroughtBack counts the files that a restore has committed again.
+		BroughtBack int `json:"brought_back,omitempty"`
+	}{res.GetResolved(), res.GetAgain(), broughtBack}))
 }
