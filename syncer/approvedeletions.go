@@ -21,6 +21,28 @@ func (s *Syncer) ApproveDeletions(ctx context.Context, paths []manifest.Path, re
 // NameApprover says who gives the next approval. The revisions that it releases name that person.
 func (s *Syncer) NameApprover(person string) { s.approver.Store(&person) }
 
+// namedCopy is the content of a saved copy, and the person who has put it back.
+type namedCopy struct {
+	content manifest.Entry
+	person  string
+}
+
+// NameRestorer says who puts a saved copy back. The revision that commits its content names that person.
+func (s *Syncer) NameRestorer(p manifest.Path, content manifest.Entry, person string) {
+	s.restorers.Store(p, namedCopy{content, person})
+}
+
+// restorerOf returns the person who has made a change by putting a saved copy back, or "".
+func (s *Syncer) restorerOf(c manifest.Change) string {
+	stored, _ := s.restorers.Load(c.Path)
+	named, isNamed := stored.(namedCopy)
+	if isNamed && !named.content.SameContent(c.New) { // that is a later edit
+		s.restorers.Delete(c.Path)
+		return ""
+	}
+	return named.person
+}
+
 // ForgetReasons drops the reasons that ApproveDeletions was given.
 func (s *Syncer) ForgetReasons() { s.reasons.Clear() }
 
@@ -29,6 +51,9 @@ func (s *Syncer) deletionReason(changes []manifest.Change) string {
 	for _, c := range changes {
 		if reason, ok := s.reasons.Load(c.Path); ok && reason != "" {
 			return reason.(string)
+		}
+		if person := s.restorerOf(c); person != "" {
+			return "a saved copy, used by " + person
 		}
 	}
 	return ""

@@ -47,6 +47,7 @@ type Syncer struct {
 	waiting      *waitingRecorder
 	flood        commitThrottle
 	reasons      sync.Map               // why the deletion of a manifest.Path was approved
+	restorers    sync.Map               // a namedCopy by its path
 	approver     atomic.Pointer[string] // who has given the last approval; nil: nobody is known
 	rootLooks    rootLooks
 	noteCheck    noteCheck

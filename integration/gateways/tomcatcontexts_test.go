@@ -9,7 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/gatesync/gatesync/internal/host/system"
 )
 
 // This file has Tomcats whose contexts have settings of their own.
@@ -157,11 +158,15 @@ func TestAShortPollLeavesApplicationsAlone(t *testing.T) {
 	const broken = "<servlet><servlet-name>a</servlet-name><servlet-class>Missing</servlet-class>" +
 		"<load-on-startup>1</load-on-startup></servlet>"
 	const properties = `common.loader="${catalina.base}/lib","${catalina.home}/lib/*.jar"`
-	setUp := tomcatSetUp{poll: time.Hour, files: map[string]string{"conf/catalina.properties": properties}}
+	setUp := tomcatSetUp{files: map[string]string{"conf/catalina.properties": properties}}
 	f := installTomcats(t, setUp, webApp{file: "legacy.war", version: 1, descriptor: broken})
 	m := f.gw1
+	f.gw2.tomcat.stop()
 	m.awaitVersion("/legacy", 1)
+	m.tomcat.stop()
 
+	serverXML := filepath.Join(m.base, "conf/server.xml")
+	f.write(serverXML, strings.Replace(system.ContentOf(serverXML), `backgroundProcessorDelay="1"`, `backgroundProcessorDelay="3600"`, 1))
 	source := filepath.Join(m.base, "lib", "Counting.java")
 	f.write(source, countingManager)
 	if said, err := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-cp", tomcatHome+"/lib/*", source).CombinedOutput(); err != nil {
@@ -170,7 +175,6 @@ func TestAShortPollLeavesApplicationsAlone(t *testing.T) {
 	f.write(filepath.Join(m.base, "conf/Catalina/localhost/legacy.xml"), `<Context><Manager className="Counting"/></Context>`)
 
 	m.must("init", "--name", m.name, "--listen", m.addr, "--gateway", "tomcat="+m.base, "--health", "true", "--poll", "1s")
-	m.tomcat.stop()
 	m.tomcat.start()
 	m.awaitVersion("/legacy", 1)
 

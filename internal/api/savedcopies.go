@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/api/remote"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/trees"
 	"github.com/gatesync/gatesync/manifest"
@@ -152,6 +153,7 @@ func writeCopies(ctx context.Context, of treeCopies, res *pb.ConflictsResponse) 
 			failures[c.ID] = fmt.Errorf("its path is ignored, so no other node would get it: `gatesync conflicts show %s` prints it", c.ID)
 		} else {
 			ids = append(ids, c.ID)
+			of.tree.Current().Syncer.NameRestorer(c.Path, c.Lost, remote.ActorOf(ctx).String())
 		}
 	}
 

@@ -79,6 +79,7 @@ func (e *Explainer) explain(ctx context.Context, tree string, p manifest.Path) w
 		return why.Answer{Node: e.Name, Error: "the tree does not answer: " + err.Error()}
 	}
 	f := why.Facts{Path: p, Loop: known, Seen: seen, Large: large, Refused: t.Release.Lacks(p), NoDaemon: e.Idle}
+	f.Waits = t.Release.Waits().At(planner.Place).Cause == planner.ByRollout
 	w := t.Release.Waits().At(planner.Propose)
 	if known.Working && known.Why == "" && w.Lasts() && (!w.Stuck || w.Cause == planner.ByWriter) {
 		f.Loop.Unsent, f.Loop.Why = true, w.String()

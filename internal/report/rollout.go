@@ -57,7 +57,7 @@ func rolloutStatus(tree string, r manifest.Rollout, gateways []control.Gateway, 
 		case g.Failed != "":
 			n.State, n.Why = "failed", g.Failed
 		case g.Healthy:
-			n.State = "healthy"
+			n.State, n.Unchecked = "healthy", !g.IsChecked()
 		default:
 			n.Why = g.Waits
 		}

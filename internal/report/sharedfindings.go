@@ -38,8 +38,8 @@ func encodeFinding(f status.Finding) *pb.SharedFinding {
 
 func decodeFinding(f *pb.SharedFinding) status.Finding {
 	severity := diagnosis.Warning // also for one that only a newer version knows
-	if f.GetSeverity() == string(diagnosis.Problem) {
-		severity = diagnosis.Problem
+	if sent := diagnosis.Severity(f.GetSeverity()); sent == diagnosis.Problem || sent == diagnosis.Note {
+		severity = sent
 	}
 	return status.Finding{
 		Code: status.Code(f.GetCode()), Severity: severity, Tree: f.GetTree(), Title: f.GetTitle(), Detail: f.GetDetail(),

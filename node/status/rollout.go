@@ -1,6 +1,13 @@
 package status
 
-import "time"
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
+)
 
 // RolloutStatus is a change of a tree that not all nodes have yet.
 type RolloutStatus struct {
@@ -24,12 +31,31 @@ type RolloutStatus struct {
 	Nodes []RolloutNode `json:"nodes"`
 }
 
+// Rollout returns the revisions and the rules as the log has them.
+func (r RolloutStatus) Rollout() manifest.Rollout {
+	rules := manifest.RolloutRules{
+		Canary: r.Canary, HealthFor: time.Duration(r.HealthFor * float64(time.Second)),
+		Pause: r.OnFailure == config.OnFailurePause, AuthorFirst: r.AuthorFirst,
+	}
+	number, isPercent := strings.CutSuffix(r.Step, "%")
+	if step, _ := strconv.Atoi(number); isPercent { // the daemon has printed that number
+		rules.StepPercent = step
+	} else {
+		rules.StepNodes = step
+	}
+	return manifest.Rollout{
+		Base: manifest.Revision(r.From - 1), Newest: manifest.Revision(r.To), Queued: manifest.Revision(r.QueuedTo), Rules: rules,
+	}
+}
+
 // RolloutNode is how far a rollout is on a member.
 type RolloutNode struct {
 	Name string `json:"name"`
 	// State is healthy, checking (it has the change, or gets it now), failed, silent or waiting.
 	State string `json:"state"`
 	Why   string `json:"why,omitempty"`
+	// Unchecked is set with the state healthy if no health hook has run there.
+	Unchecked bool `json:"unchecked,omitempty"`
 	// With names the members that have the same directory on a mount, and so each change at the
 	// same time.
 	With []string `json:"with,omitempty"`

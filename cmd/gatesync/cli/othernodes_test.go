@@ -113,7 +113,7 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	soon(exitFailed, "api/2.xml", "cat", "api/2.xml")
 	s.want(s.command("retry", "--all"), exitDone, "edge: nothing to do")
 	s.want(s.command("drain", "--node", "edge", "--stay"), exitDone, "`gatesync drain --undo --node edge"+here)
-	soon(exitDone, "edge is not ready", "status")
+	soon(exitDone, "edge is drained", "status")
 	if r := s.command("drain", "--node", "edge", "--stay"); !strings.Contains(r.stderr, "edge knows of no load balancer that asks") {
 		t.Errorf("a drain without a balancer: %+v", r)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -43,8 +44,11 @@ single release, use ` + "`gatesync publish --rollout`" + `.`,
 		a.rolloutActionCmd("finish", "Apply the change to all nodes now",
 			"Apply the change to the remaining nodes without waiting for health checks."),
 		a.rolloutActionCmd("abort", "Take the change back on all nodes",
-			"Return all files to their state before the rollout. This creates a new revision,\n"+
-				"which `gatesync revert` can undo. The command waits until the gateways run it."),
+			"Return the files of the release to their state before the rollout. This creates a\n"+
+				"new revision, which `gatesync revert` can undo. The command waits until the gateways\n"+
+				"run it.\n\n"+
+				"Saves and hand edits that were made beside the release stay, and go to all gateways.\n"+
+				"The command names them, and so does --dry-run."),
 	)
 	return a.jsonFlag(cmd)
 }
@@ -72,6 +76,9 @@ func writeRollouts(w io.Writer, rollouts []status.RolloutStatus, back *manifest.
 		var rows [][]string
 		for _, n := range r.Nodes {
 			state := rolloutTexts[n.State]
+			if n.Unchecked {
+				state = "has the change, and is " + diagnosis.NotChecked
+			}
 			state += optional(": %s", text.Printable(n.Why))
 			state += optional(" (shares its directory with %s)", strings.Join(n.With, ", "))
 			rows = append(rows, []string{"  " + n.Name, state})

@@ -10,7 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -23,11 +25,18 @@ func (a *app) rolloutActionCmd(action, short, long string) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree (needed if several have a rollout)")
 	cmd.Flags().StringVarP(&req.Why, "message", "m", "", "reason to show to other operators")
+	var dryRun bool
 	if action == "abort" {
+		cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list what would be taken back and what would stay, and change nothing")
 		durationVar(cmd.Flags(), &timeout, "timeout", "time limit for the take-back, and again for the gateways")
 	}
 	onlyLogs := action == "pause" || action == "resume" // these change no tree
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if dryRun {
+			return a.readCurrentNode(cmd.Context(), func(ctx context.Context, c pb.LocalClient) error {
+				return a.previewAbort(ctx, a.client(c), req.GetTree())
+			})
+		}
 		return a.editNode(cmd.Context(), onlyLogs, func(ctx context.Context, c pb.LocalClient) error {
 			return a.steerRollout(ctx, a.client(c), req, timeout)
 		})
@@ -64,6 +73,13 @@ func (a *app) steerRollout(ctx context.Context, daemon client.Client, req *pb.St
 	}
 	facts["revision"] = uint64(back)
 
+	done, err := daemon.ReadAbort(ctx, r, back)
+	if err != nil {
+		return fmt.Errorf("revision %d has taken the release back, but its files cannot be listed: %w", back, err)
+	}
+	facts["taken_back"], facts["staying"] = pathsOfChanges(done.Undone), pathsOfChanges(done.Staying)
+	printOptional(a.textOut(), "%s\n", done.StayingText())
+
 	how := client.CommitOptions{Wait: "live", Timeout: timeout, OnlyChanged: true, IsForeign: true}
 	at, err := daemon.AwaitNodes(ctx, r.Tree, back, how)
 	facts["nodes"] = list(at.Nodes)
@@ -77,7 +93,46 @@ func (a *app) steerRollout(ctx context.Context, daemon client.Client, req *pb.St
 	if err != nil {
 		return errors.Join(a.printFacts(facts), fmt.Errorf("the take-back of %s has not reached all gateways: %w", revisionsOf(r), err))
 	}
+	if len(done.Staying) > 0 {
+		return a.printResult(facts, "%s of %s taken back on all nodes\n", text.Plural(len(done.Undone), "file"), revisionsOf(r))
+	}
 	return a.printResult(facts, "%s taken back on all nodes\n", revisionsOf(r))
+}
+
+// previewAbort prints what an abort would do.
+func (a *app) previewAbort(ctx context.Context, daemon client.Client, tree string) error {
+	s, err := client.Status(ctx, daemon)
+	if err != nil {
+		return err
+	}
+	r, err := oneRollout(ctx, daemon, s, tree)
+	if err != nil {
+		return err
+	}
+	plan, err := daemon.PlanAbort(ctx, r)
+	if err != nil {
+		return err
+	}
+
+	rows := [][]string{{"WOULD", "PATH"}}
+	for _, ch := range plan.Undone {
+		rows = append(rows, []string{text.Change(ch, "recreate", "replace", "remove"), text.Path(string(ch.Path))})
+	}
+	for _, ch := range plan.Staying {
+		rows = append(rows, []string{"stay", text.Path(string(ch.Path))})
+	}
+	table(a.textOut(), rows)
+	printOptional(a.textOut(), "%s\n", plan.StayingText())
+
+	facts := map[string]any{
+		"tree": r.Tree, "from": r.From, "to": r.To, "action": "abort", "revision": 0, "dry_run": true,
+		"taken_back": pathsOfChanges(plan.Undone), "staying": pathsOfChanges(plan.Staying),
+	}
+	return a.printResult(facts, "dry run: abort would take back %s on all nodes\n", text.Plural(len(plan.Undone), "file"))
+}
+
+func pathsOfChanges(changes []manifest.Committed) []jsonPath {
+	return listOf(changes, func(ch manifest.Committed) jsonPath { return newJSONPath([]byte(ch.Path)) })
 }
 
 // oneRollout returns the rollout that a command means.

@@ -246,6 +246,9 @@ const (
 	// an edit [waits for its writer](../nginx.md#when-an-edit-goes-on)
 	// Remedy: Finish the edit, and run `gatesync wait`.
 	EditWaits Code = "edit-waits"
+	// a hand edit stays on its node until a rollout has reached that node
+	// Remedy: Wait for the rollout, or [finish or abort it](../deploying.md#rollouts).
+	EditAwaitsRollout Code = "edit-awaits-rollout"
 	// a hand edit [waits for the gateway on its node](../deploying.md#when-the-gateway-is-stopped)
 	// Remedy: None while that gateway runs. Otherwise start it, or run `gatesync wait` on that node.
 	EditAwaitsGateway Code = "edit-awaits-gateway"
@@ -432,6 +435,7 @@ var table = map[Code]Traits{
 	CheckReadsTree:         {Scope: Local},
 	ApplyWaits:             {Scope: Local, Label: "not loaded", Alert: "GatesyncHeld"},
 	EditWaits:              {Scope: Local},
+	EditAwaitsRollout:      {Scope: Shared},
 	EditAwaitsGateway:      {Scope: OfCluster},
 	ArtifactRefused:        {Scope: Local, Label: "files refused"},
 	ArtifactStuck:          {Scope: Local},

@@ -13,7 +13,7 @@ import (
 // Condense returns the findings of a status as people read them: one cause is one finding.
 // Programs get the findings of Diagnose, which has one for each node and tree.
 func Condense(s status.Status, findings []Finding) []Finding {
-	return onePerCause(s, onePerFile(s, findings))
+	return oneForDrains(s, onePerCause(s, onePerFile(s, findings)))
 }
 
 // onePerFile says once what several gateways say about a file.

@@ -115,12 +115,15 @@ func (d *diagnoser) readiness() {
 	if holds := d.status.ReadyDespite; len(holds) > 0 {
 		d.add(Finding{
 			Code: ReadyDespiteHold, Severity: Warning, Title: "this node " + staysReady, Command: showHeld,
-			Detail: lines(strings.Join(holds, "\n"), "Held changes never take the last gateway out of the load balancer."),
+			Detail: lines(strings.Join(holds, "\n"), untilStandIn),
 		})
 	}
 }
 
-const staysReady = "stays ready although it lacks files, because no gateway that lacks less is known to be ready"
+const staysReady = "still gets traffic, although it lacks files whose deletion or change is held"
+
+// untilStandIn is true in the first seconds of a hold too, when the other gateways have yet to show that they lack nothing.
+const untilStandIn = "It leaves the load balancer as soon as a gateway that lacks less has stayed ready for a few seconds."
 
 // content judges the blobs on this node's disk.
 func (d *diagnoser) content() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/rollout/planner"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 )
@@ -21,6 +22,11 @@ func (d *diagnoser) rollouts(t status.TreeStatus) (out []Finding) {
 		if r.Tree == t.Name {
 			out = append(out, rollout(r, turns))
 		}
+	}
+	if edits := lists.Collect(t.Waits, func(w planner.Wait) (string, bool) { return w.Edits, w.Edits != "" }); len(edits) > 0 {
+		out = append(out, Finding{
+			Code: EditAwaitsRollout, Severity: Note, Title: "edits wait for a rollout", Detail: strings.Join(edits, "\n"), Command: showRollout,
+		})
 	}
 	if turns != "" && !rollsOut(d.status, t.Name) {
 		out = append(out, Finding{Code: RolloutRunning, Severity: Note, Title: "a release is ending: " + turns, Command: showRollout})
@@ -51,7 +57,23 @@ func rollout(r status.RolloutStatus, turns string) Finding {
 			f.Title += ": " + turns
 		}
 	}
+	if r.QueuedTo != 0 {
+		f.Detail = lines(f.Detail, "Behind it wait the edits of "+text.Revisions(r.To+1, r.QueuedTo)+".")
+	}
 	return f
+}
+
+// RolloutNodeState says how far a rollout is on a node, in the words that the other views have for that.
+func RolloutNodeState(n status.RolloutNode) string {
+	switch {
+	case n.Unchecked:
+		return NotChecked
+	case n.State == nodeWaiting:
+		return WaitsForRollout
+	case n.State == "silent":
+		return IsDown
+	}
+	return n.State
 }
 
 // rollsOut reports whether a tree has a rollout.

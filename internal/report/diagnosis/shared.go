@@ -8,7 +8,8 @@ import (
 // ForOthers returns the findings that a node sends with its state, in the order of Diagnose.
 func ForOthers(findings []Finding) []Finding {
 	return lists.Filter(findings, func(f Finding) bool {
-		return table[f.Code].Scope == Shared && f.Member == "" && f.Severity != Note
+		concernsOthers := f.Severity != Note || f.Code == EditAwaitsRollout // an operator on any node may steer that rollout
+		return table[f.Code].Scope == Shared && f.Member == "" && concernsOthers
 	})
 }
 

@@ -18,6 +18,13 @@ type State struct {
 // Current is the label of a member or a tree whose gateway runs the newest revision.
 const Current = "current"
 
+// These labels are the same in each view.
+const (
+	NotChecked      = "not checked" // no hook tells how the gateway is
+	WaitsForRollout = "waits for a rollout"
+	IsDown          = "down"
+)
+
 // firstState returns the state of the most urgent finding that matches and has a label.
 func firstState(findings []Finding, matches func(Finding) bool) (State, bool) {
 	for _, f := range findings {
@@ -38,11 +45,13 @@ func MemberState(s status.Status, findings []Finding, m status.MemberStatus, now
 	case m.ResyncOnly && !found:
 		return State{Label: "resync only"}
 	case !m.Alive && m.LastSeen != nil:
-		return State{Problem, "down " + text.Span(now.Sub(*m.LastSeen))}
+		return State{Problem, IsDown + " " + text.Span(now.Sub(*m.LastSeen))}
 	case !m.Alive:
-		return State{Problem, "down"}
+		return State{Problem, IsDown}
 	case HasTurn(s, m.Name) && !found:
 		return State{Label: "has its turn"}
+	case IsDrained(s, m) && state.Label == table[NotReady].Label:
+		return State{Warning, string(serving.Drained)}
 	case serving.Condition(m.Gateway).IsComing():
 		return State{Warning, m.Gateway}
 	case self && len(s.Unready) > 0 && found:
@@ -64,7 +73,7 @@ func progressOf(s status.Status, m status.MemberStatus) State {
 	case m.Loading || loadingHere:
 		return State{Warning, "loading"}
 	case behind && AwaitsRollout(s, m.Name):
-		return State{Label: "waits for a rollout"}
+		return State{Label: WaitsForRollout}
 	case behind:
 		return State{Warning, text.Count(s.Revision-m.Applied) + " behind"}
 	case m.ID == s.Leader:
@@ -87,7 +96,7 @@ func TreeState(s status.Status, findings []Finding, t status.TreeStatus) State {
 	case loading(t):
 		return State{Warning, "loading"}
 	case t.Applied < s.Revision && AwaitsRollout(s, s.Node.Name):
-		return State{Label: "waits for a rollout"}
+		return State{Label: WaitsForRollout}
 	case lag(t) >= time.Second:
 		return State{Warning, text.Span(lag(t)) + " behind"}
 	case t.Applied < s.Revision:

@@ -35,6 +35,7 @@ type Overview struct {
 	Remarks []Remark // of Gatherer.Advise
 	Waiting []Waiting
 	Latest  []Revision
+	Release *Release // nil if the newest revisions have none
 }
 
 // maxRevisions is how many revisions an Overview has.
@@ -45,8 +46,9 @@ type Gatherer struct {
 	Source Source
 	Advise func(status.Status, time.Time) []Remark // adds to the findings; may be nil
 
-	seen   uint64 // revision of latest
-	latest []Revision
+	seen     uint64 // revision of latest
+	latest   []Revision
+	releases releaseTracker
 }
 
 // Gather asks the source and judges.
@@ -70,12 +72,16 @@ func (g *Gatherer) Gather(ctx context.Context) (*Overview, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := g.releases.follow(ctx, g.Source, commits); err != nil {
+			return nil, err
+		}
 		g.seen, g.latest = s.Revision, make([]Revision, len(commits))
 		for i, c := range commits {
 			g.latest[i] = RevisionOf(c)
 		}
 	}
 	o := &Overview{At: time.Now(), Status: s, Waiting: waiting(s, held, conflicts), Latest: named(g.latest, s.Members)}
+	o.Release = g.releases.judge(s)
 	for _, t := range s.Trees {
 		markImport(o.Latest, t)
 	}

@@ -64,6 +64,8 @@ type Answer struct {
 	Reasons []Reason `json:"reasons"`
 	// Gateway is runs, stuck, refused, pending or unconfirmed, if the gateway finds its files by itself.
 	Gateway string `json:"gateway,omitempty"`
+	// AwaitsRollout is set if the node lacks the committed version because a rollout has not reached it.
+	AwaitsRollout bool `json:"awaits_rollout,omitempty"`
 }
 
 // Reason is one reason why a path differs from the cluster's.
@@ -104,9 +106,15 @@ type Facts struct {
 
 	Conflicts []worktree.Conflict // at this path
 	Refused   string              // why the committed version is not taken here; "" if it is
+	Waits     bool                // that reason is a rollout, so nothing is wrong
 	Missing   bool                // the content of the committed file is not on this node
 	Holders   []string            // other nodes that answer and have it
 	NoDaemon  bool                // only a command runs the node
+}
+
+// OnlyAwaitsRollout reports whether a rollout is the only reason why the node differs.
+func (a Answer) OnlyAwaitsRollout() bool {
+	return a.AwaitsRollout && !slices.ContainsFunc(a.Reasons, func(r Reason) bool { return r.Kind != "waiting" })
 }
 
 // Explain describes the entry at a path, and why it differs from the cluster's.
@@ -132,7 +140,12 @@ func Explain(f Facts) Answer {
 	held(f, say)
 	if f.Refused != "" {
 		a.Same = false
-		say("refused", time.Time{}, "%s", f.Refused)
+		kind := "refused"
+		if f.Waits {
+			kind = "waiting"
+		}
+		a.AwaitsRollout = f.Waits
+		say(kind, time.Time{}, "%s", f.Refused)
 	}
 	for _, c := range f.Conflicts {
 		what := "local content was replaced"

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -194,7 +197,11 @@ func (p *Planner) editWaits(t *Tree) (all []Wait) {
 		all = append(all, p.writer)
 	}
 	for _, o := range t.offers {
-		all = append(all, p.offerWait(t, o))
+		w := p.offerWait(t, o)
+		if w.Cause == ByRollout {
+			w.Edits = o.names()
+		}
+		all = append(all, w)
 	}
 
 	all = append(all, Obstacle(t.Disk.Placement))
@@ -202,6 +209,17 @@ func (p *Planner) editWaits(t *Tree) (all []Wait) {
 		all = append(all, t.untried)
 	}
 	return all
+}
+
+// names lists the first paths of an offer, and counts the others.
+func (o *Offer) names() string {
+	const most = 3
+	first := o.Changes[:min(len(o.Changes), most)]
+	names := strings.Join(lists.Map(first, func(c manifest.Change) string { return text.Path(string(c.Path)) }), ", ")
+	if more := len(o.Changes) - len(first); more > 0 {
+		return fmt.Sprintf("%s and %d more", names, more)
+	}
+	return names
 }
 
 func (t *Tree) hasPinnedEdits() bool {

@@ -51,6 +51,8 @@ type Wait struct {
 	// Why is a clause for people, and Detail the check's output or the command that helps.
 	Why    string `json:"why"`
 	Detail string `json:"detail,omitempty"`
+	// Edits names the first of the edits that wait for a rollout, for people.
+	Edits string `json:"edits,omitempty"`
 }
 
 // Lasts reports whether there is a wait.

@@ -76,6 +76,7 @@ type Hooks struct {
 	LastRun, LastFailed manifest.Revision
 	ApplyFails          bool
 	HealthFails         bool
+	HasHealth           bool // health has a result
 
 	// Verdict says for people what has failed and has had its time. LastWhy also says it while the hooks run again.
 	Verdict, LastWhy string

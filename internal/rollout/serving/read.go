@@ -73,6 +73,7 @@ func hooksOf(t *pb.TreeState) Hooks {
 	for _, run := range t.GetHooks() {
 		rev := manifest.Revision(run.GetRevision())
 		h.LastRun = max(h.LastRun, rev)
+		h.HasHealth = h.HasHealth || run.GetHook() == "health"
 		if run.GetOk() {
 			continue
 		}

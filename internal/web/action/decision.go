@@ -28,6 +28,9 @@ type decision struct {
 	named      map[string][]manifest.Path // by tree
 	files      []*pb.HeldItem             // the held changes without the folders
 	tally      browse.Tally
+
+	accidents []client.Accident // that a restore undoes too
+	user      string
 }
 
 // carryOut gives the daemon the decision, and reports what has become of it.
@@ -42,13 +45,36 @@ func (d decision) carryOut(ctx context.Context) (Result, error) {
 	}
 
 	res := Result{Text: d.describe(answer), Doubts: answer.GetHints()}
-	if d.verb == "restore" || answer.GetResolved() == 0 { // the daemon has waited for its own gateway, and no other one changes
-		return res, nil
+	if d.verb == "restore" || answer.GetResolved() == 0 { // the daemon has waited for its own gateway
+		return d.undoAccidents(ctx, res)
 	}
 
 	doubts, err := d.awaitOthers(ctx)
 	res.Doubts = append(res.Doubts, doubts...)
 	return res, err
+}
+
+// undoAccidents commits the files that all nodes have lost, waits for the gateways, and adds that to the result.
+func (d decision) undoAccidents(ctx context.Context, res Result) (Result, error) {
+	how := forLiveNodes()
+	how.Author, how.OnlyChanged = d.user, true
+	for _, a := range d.accidents {
+		done, err := d.self.Commit(ctx, d.self.Undo(a), how)
+		if err != nil {
+			return Result{}, a.Unfinished(err)
+		}
+		if done.Revision == 0 { // another writer has brought them back
+			continue
+		}
+
+		doubts, err := awaitGateways(ctx, d.self, a.Tree, done.Revision, how)
+		if err != nil {
+			return Result{}, err
+		}
+		res.Text += fmt.Sprintf(" Revision %d has brought %s back on all nodes.", done.Revision, tallyOf(done.Changes))
+		res.Doubts, res.Revision = append(res.Doubts, doubts...), uint64(done.Revision)
+	}
+	return res, nil
 }
 
 // resolve sends the named paths of each tree, and returns the sum of the answers.

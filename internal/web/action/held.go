@@ -10,12 +10,15 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/web/browse"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/repair"
 )
+
+const othersStay = "The other nodes do not change."
 
 // held plans approve, restore or retry.
 func (p Planner) held(ctx context.Context, r Request) (Plan, error) {
@@ -64,8 +67,44 @@ func (p Planner) held(ctx context.Context, r Request) (Plan, error) {
 	}
 	d := decision{daemon: daemon, self: self, verb: r.Verb, node: node, named: named, tally: p.Files.Tally(items).All}
 	d.files = lists.Filter(items, func(it *pb.HeldItem) bool { return len(it.GetPath()) > 0 && !p.Files.IsFolder(it) })
+	if r.Verb == "restore" && plan.Button != "" {
+		d.user = r.User
+		if d.accidents, err = self.FindAccidents(ctx, daemon, items, slices.Collect(maps.Keys(scope))); err != nil {
+			return Plan{}, err
+		}
+		plan.addAccidents(p.Files.Tally(items), d.accidents)
+	}
 	plan.run = d.carryOut
 	return plan, nil
+}
+
+// addAccidents adds the deletions that had reached all nodes to the plan of a restore.
+func (plan *Plan) addAccidents(held browse.HeldTally, accidents []client.Accident) {
+	if len(accidents) == 0 {
+		return
+	}
+
+	plan.Effects[0] = strings.TrimSuffix(plan.Effects[0], " "+othersStay)
+	for _, a := range accidents {
+		files := a.Files()
+		held.All.Files += len(files)
+		held.Deleted.Files += len(files)
+		plan.Total += len(files)
+		plan.Fingerprint = fingerprint(plan.Fingerprint, changesFingerprint(a.Tree, a.Lost))
+		plan.Effects = append(plan.Effects, fmt.Sprintf("Before the hold, %s had deleted %s on all nodes. A new revision brings that back too.",
+			a.Revisions(), text.Plural(len(files), "file")))
+
+		for _, ch := range files[:min(len(files), maxListed-len(plan.Changes))] {
+			plan.Changes = append(plan.Changes, Change{What: "add", Path: string(ch.Path), Note: "on all nodes"})
+		}
+	}
+
+	if held.All == held.Deleted {
+		plan.Title = fmt.Sprintf("Put %s back", held.All)
+	} else {
+		plan.Title += ", and undo its mass deletion"
+	}
+	plan.Button = plan.Title
 }
 
 // selectHeld returns the items that a decision affects, and for each tree the fewest paths that
@@ -146,8 +185,7 @@ func describeHeld(verb, node string, items []*pb.HeldItem, tally browse.HeldTall
 	case "restore":
 		plan.Title = RestoreLabel(node, tally)
 		plan.Button = plan.Title
-		plan.Effects = []string{fmt.Sprintf("%s gets the cluster's files back, and its own files become saved copies. "+
-			"The other nodes do not change.", on)}
+		plan.Effects = []string{on + " gets the cluster's files back, and its own files become saved copies. " + othersStay}
 	default:
 		plan.Title, plan.Button = "Retry on "+on, "Retry"
 		plan.Effects = []string{fmt.Sprintf("%s runs its failed hooks again, and retries %s.", on, tally.All)}
@@ -160,6 +198,9 @@ func describeHeld(verb, node string, items []*pb.HeldItem, tally browse.HeldTall
 
 // RestoreLabel names what `restore` does to some held changes of a node.
 func RestoreLabel(node string, t browse.HeldTally) string {
+	if t.All.Roots > 0 {
+		return fmt.Sprintf("Put the tree's files back on %s", text.Name(node))
+	}
 	if t.All == t.Deleted {
 		return fmt.Sprintf("Put %s back on %s", t.All, text.Name(node))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"slices"
 	"testing"
@@ -36,6 +37,15 @@ func (*heldDaemon) Status(context.Context, *pb.StatusRequest, ...grpc.CallOption
 
 func (*heldDaemon) Wait(context.Context, *pb.WaitRequest, ...grpc.CallOption) (*pb.WaitResponse, error) {
 	return &pb.WaitResponse{Verdict: &pb.WaitVerdict{Result: pb.WaitVerdict_PROVEN}}, nil
+}
+
+// emptyLog has no revision.
+type emptyLog struct{ grpc.ClientStream }
+
+func (emptyLog) Recv() (*pb.Commit, error) { return nil, io.EOF }
+
+func (*heldDaemon) Log(context.Context, *pb.LogRequest, ...grpc.CallOption) (grpc.ServerStreamingClient[pb.Commit], error) {
+	return emptyLog{}, nil
 }
 
 func (d *heldDaemon) planner() Planner {

@@ -39,19 +39,39 @@ func (p Planner) rollout(ctx context.Context, r Request) (Plan, error) {
 	plan.Fingerprint = fingerprint(r.Verb, tree, fmt.Sprint(o.From, o.To), o.State)
 	plan.Effects = rolloutEffects(verb, o)
 	plan.run = func(ctx context.Context) (Result, error) { return steer(ctx, daemon, verb, r.User, o) }
-	if verb == "pause" {
+	switch verb {
+	case "pause":
 		return plan, nil
+	case "abort":
+		return planAbort(ctx, daemon, plan, o)
 	}
-	from, to := o.From-1, o.To
-	if verb == "abort" {
-		from, to = to, from
-	}
-	changes, err := changesBetween(ctx, daemon, tree, from, to)
+
+	changes, err := changesBetween(ctx, daemon, tree, o.From-1, o.To)
 	if err != nil {
 		return plan, err
 	}
 	plan.Total = len(changes)
 	plan.Changes, err = listChanges(ctx, daemon, changes)
+	return plan, err
+}
+
+// planAbort adds the files to the plan of an abort. Those that stay come first, so that a long list does not hide them.
+func planAbort(ctx context.Context, daemon client.Client, plan Plan, o status.RolloutStatus) (Plan, error) {
+	abort, err := daemon.PlanAbort(ctx, o)
+	if err != nil {
+		return plan, err
+	}
+	if staying := abort.StayingText(); staying != "" {
+		plan.Effects = slices.Insert(plan.Effects, 1, staying+".")
+	}
+	plan.Fingerprint = fingerprint(plan.Fingerprint, changesFingerprint(o.Tree, abort.Undone), changesFingerprint(o.Tree, abort.Staying))
+	plan.Total = len(abort.Staying) + len(abort.Undone)
+
+	plan.Changes, err = listChanges(ctx, daemon, slices.Concat(abort.Staying, abort.Undone))
+	for i := range min(len(abort.Staying), len(plan.Changes)) {
+		kept := &plan.Changes[i]
+		kept.What, kept.Note = "stays", "this "+text.Change(abort.Staying[i], "new file", "edit", "deletion")+" goes to all gateways"
+	}
 	return plan, err
 }
 
@@ -61,7 +81,7 @@ func rolloutEffects(verb string, o status.RolloutStatus) []string {
 		"pause":  "No further node gets the change until you resume the rollout.",
 		"resume": "The remaining nodes get these changes step by step, as long as the others stay healthy.",
 		"finish": "The remaining nodes get these changes now, without waiting for health checks.",
-		"abort":  "A new revision takes the change back on all nodes, with the changes below.",
+		"abort":  "A new revision takes the release back on all nodes, with the changes below.",
 	}[verb], fmt.Sprintf("The rollout of tree %s is %s. It has reached %d of %s.",
 		text.Name(o.Tree), o.State, len(o.Nodes)-waiting, text.Plural(len(o.Nodes), "node"))}
 }
@@ -114,5 +134,14 @@ func awaitAbort(ctx context.Context, daemon client.Client, o status.RolloutStatu
 	if err != nil {
 		return Result{}, fmt.Errorf("the take-back of %s has not reached all gateways: %w", revisions, err)
 	}
-	return Result{Text: fmt.Sprintf("Revision %d has taken back %s.", back, revisions), Doubts: doubts, Revision: uint64(back)}, nil
+
+	done, err := daemon.ReadAbort(ctx, o, back)
+	if err != nil {
+		return Result{}, fmt.Errorf("revision %d has taken the release back, but its files cannot be listed: %w", back, err)
+	}
+	said := fmt.Sprintf("Revision %d has taken back %s of %s.", back, text.Plural(len(done.Undone), "file"), revisions)
+	if staying := done.StayingText(); staying != "" {
+		said += " " + staying + "."
+	}
+	return Result{Text: said, Doubts: doubts, Revision: uint64(back)}, nil
 }

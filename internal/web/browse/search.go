@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/gatesync/gatesync/internal/base/nearest"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/kinds"
@@ -27,7 +29,8 @@ type Query struct {
 	Named Named // what the words mean as a name
 }
 
-// Search returns the entries below a folder whose paths have all words of a query, in any case, and the named files.
+// Search returns the entries below a folder whose paths have all words of a query, in any case and with any accents,
+// and the named files.
 func (b Browser) Search(q Query, page int) (Listing, error) {
 	trees := []string{q.Tree}
 	if q.Tree == "" {
@@ -63,9 +66,9 @@ func (b Browser) Search(q Query, page int) (Listing, error) {
 
 // matchesIn returns the committed entries of a tree that fit.
 func (q Query) matchesIn(tree string, m *manifest.Manifest) (found []Place) {
-	words := slices.Compact(slices.Sorted(strings.FieldsSeq(text.Fold(q.Words))))
+	words := slices.Compact(slices.Sorted(strings.FieldsSeq(withoutAccents(q.Words))))
 	m.Under(q.Dir, func(p manifest.Path, _ manifest.Node) bool {
-		folded := text.Fold(string(p))
+		folded := withoutAccents(string(p))
 		lacksWord := slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(folded, w) })
 		if at := (Place{tree, p}); q.Named[at] || !lacksWord {
 			found = append(found, at)
@@ -73,6 +76,16 @@ func (q Query) matchesIn(tree string, m *manifest.Manifest) (found []Place) {
 		return true
 	})
 	return found
+}
+
+// withoutAccents is text.Fold without the marks above and below Latin, Greek and Cyrillic letters, which not each keyboard has.
+func withoutAccents(name string) string {
+	return strings.Map(func(r rune) rune {
+		if isAccent := '\u0300' <= r && r <= '\u036f'; isAccent {
+			return -1
+		}
+		return r
+	}, norm.NFD.String(text.Fold(name)))
 }
 
 // absentFrom returns the named files of a tree that are not committed now.

@@ -23,7 +23,8 @@ func (view Committed) IsFolder(item *pb.HeldItem) bool {
 }
 
 // Tally counts changes as people do. Folders follow their files, so they count only where there is no file.
-type Tally struct{ Files, Folders int }
+// Roots counts the trees whose whole directory is held.
+type Tally struct{ Files, Folders, Roots int }
 
 // Add counts one change.
 func (t *Tally) Add(isFolder bool) {
@@ -37,12 +38,19 @@ func (t *Tally) Add(isFolder bool) {
 // Count returns the number of files, or else that of folders.
 func (t Tally) Count() int {
 	if t.Files == 0 {
-		return t.Folders
+		return t.Folders + t.Roots
 	}
 	return t.Files
 }
 
 func (t Tally) String() string {
+	if t.Roots > 0 {
+		whole := text.Verb(t.Roots, "the whole directory", text.Plural(t.Roots, "whole tree"))
+		if rest := (Tally{Files: t.Files, Folders: t.Folders}); rest.Count() > 0 {
+			return whole + " and " + rest.String()
+		}
+		return whole
+	}
 	if t.Files == 0 && t.Folders > 0 {
 		return text.Plural(t.Folders, "folder")
 	}
@@ -55,6 +63,11 @@ type HeldTally struct{ All, Deleted Tally }
 // Tally counts some held changes.
 func (view Committed) Tally(items []*pb.HeldItem) (t HeldTally) {
 	for _, item := range items {
+		if len(item.GetPath()) == 0 {
+			t.All.Roots++
+			continue
+		}
+
 		isFolder := view.IsFolder(item)
 		t.All.Add(isFolder)
 		if item.GetChange() == "delete" {

@@ -45,7 +45,7 @@ func Templates(markup string) *template.Template {
 		"revision": revisionText, "unix": func(ns int64) time.Time { return time.Unix(0, ns) },
 		"role": diagnosis.RoleName, "revisions": diagnosis.Span,
 		"sections": diagnosis.Sections, "isConflict": isConflict, "isOffered": isOffered, "copies": text.SavedCopies,
-		"tabs": tabs, "hasRun": hasRun, "sameText": strings.EqualFold,
+		"rolloutState": diagnosis.RolloutNodeState, "tabs": tabs, "hasRun": hasRun, "sameText": strings.EqualFold,
 		"whole":  text.Path, // two long names may differ only in their middle
 		"exact":  func(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" },
 		"styles": func() template.CSS { return template.CSS(styles) }, //nolint:gosec // an embedded file

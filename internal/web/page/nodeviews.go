@@ -120,6 +120,8 @@ func traffic(s status.Status, m status.MemberStatus, trees []*pb.TreeState) (ove
 			[]string{strings.TrimSuffix("the node does not answer: "+m.Error, ": ")}
 	case diagnosis.HasTurn(s, m.Name):
 		return overview.State{Level: "note", Says: "has its turn"}, []string{"it is out of the balancer until it has loaded a release"}
+	case diagnosis.IsDrained(s, m):
+		return overview.State{Level: overview.Warning, Says: "gets no traffic"}, whyNoTraffic(s, m)
 	case !diagnosis.HasTraffic(s, m):
 		return overview.State{Level: overview.Problem, Says: "gets no traffic"}, whyNoTraffic(s, m)
 	case failing >= 0:
@@ -130,13 +132,22 @@ func traffic(s status.Status, m status.MemberStatus, trees []*pb.TreeState) (ove
 		return overview.State{Level: "note", Says: "traffic unknown"}, []string{"the node does not report the state of its gateway"}
 	case m.ReadyLacking > 0:
 		return overview.State{Level: overview.Well, Says: "gets traffic"},
-			[]string{"it lacks " + overview.Plural(m.ReadyLacking, "path") + ", but no gateway that lacks fewer is ready"}
+			[]string{"it lacks " + overview.Plural(m.ReadyLacking, "path") + ", and stays until a gateway that lacks fewer has taken over"}
 	}
 	return overview.State{Level: overview.Well, Says: "gets traffic"}, nil
 }
 
-func (v *visit) rollouts(context.Context) (string, any, error) {
-	return "Rollouts", v.status.Rollouts, v.statusErr
+type rolloutsView struct {
+	Rollouts []status.RolloutStatus
+	Release  *overview.Release
+}
+
+func (v *visit) rollouts(ctx context.Context) (string, any, error) {
+	look, err := v.node.current(ctx)
+	if err != nil {
+		return "", nil, err
+	}
+	return "Rollouts", rolloutsView{look.Status.Rollouts, look.Release}, nil
 }
 
 // rolloutLevel returns the colour for the state of a rollout, or of a node in it.
@@ -144,9 +155,9 @@ func rolloutLevel(state string) overview.Level {
 	switch state {
 	case "healthy", "running":
 		return overview.Well
-	case "failed", "silent", "taking back":
+	case "failed", diagnosis.IsDown:
 		return overview.Problem
-	case "waiting":
+	case diagnosis.WaitsForRollout, diagnosis.NotChecked:
 		return "note"
 	}
 	return overview.Warning
@@ -236,6 +247,9 @@ func (v *visit) held(ctx context.Context) (string, any, error) {
 func decisions(items []*pb.HeldItem, files browse.Committed) (out []decision) {
 	for _, item := range items {
 		actions := overview.ActionsFor(item.GetGuard(), item.GetWhy())
+		if advisesRestore := len(item.GetPath()) == 0 && strings.Contains(item.GetWhy(), "gatesync restore"); advisesRestore {
+			actions = []string{"restore"}
+		}
 		if len(actions) == 0 {
 			continue
 		}

@@ -101,7 +101,8 @@
       document.removeEventListener("visibilitychange", wake);
       refresh();
     };
-    const timer = setTimeout(wake, Math.max(interval, isSpared ? hiddenPause * took : took));
+    const cost = took < silenceLimit ? took : 0; // a node that has hung is not busy with this page
+    const timer = setTimeout(wake, Math.max(interval, isSpared ? hiddenPause * took : cost));
     document.addEventListener("visibilitychange", wake);
   };
 

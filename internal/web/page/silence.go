@@ -22,6 +22,11 @@ func (f facts) AlsoDown() []status.Finding {
 	down := lists.Filter(f.Findings(), func(finding status.Finding) bool {
 		return finding.Code == diagnosis.MemberDown && finding.Headline() != f.Verdict.Title
 	})
+	for i, finding := range down {
+		if finding.Command == f.Verdict.Command && finding.On == f.Verdict.On { // the verdict has just printed it
+			down[i].Command = ""
+		}
+	}
 	return down[:min(len(down), maxNamedNodes)]
 }
 

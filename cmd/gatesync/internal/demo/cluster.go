@@ -36,7 +36,7 @@ type demo struct {
 // node is a gateway with its data directory, its tree and its daemon.
 type node struct {
 	name, data, tree string
-	port             freeport.Reservation // also while the daemon is down
+	port, page       freeport.Reservation // also while the daemon is down
 	daemon           *exec.Cmd
 	ended            chan struct{} // closed when the daemon has ended
 }
@@ -63,6 +63,9 @@ func newDemo(o Options) (*demo, error) {
 		}
 		n := &node{name: name, data: filepath.Join(dir, name, "data"), tree: filepath.Join(dir, name, "tree"), port: port}
 		d.nodes = append(d.nodes, n)
+		if n.page, err = freeport.Reserve(); err != nil {
+			return nil, errors.Join(err, d.cleanUp())
+		}
 		if err := os.MkdirAll(n.tree, 0o755); err != nil {
 			return nil, errors.Join(err, d.cleanUp())
 		}
@@ -250,6 +253,7 @@ func (d *demo) withLogs(err error) error {
 func (d *demo) cleanUp() error {
 	for _, n := range d.nodes {
 		n.port.Release()
+		n.page.Release()
 		if n.daemon != nil {
 			n.signal(syscall.SIGTERM)
 		}

@@ -84,7 +84,8 @@ func (d *demo) makeCluster(ctx context.Context) error {
 			}
 			args = []string{"join", first.addr(), "--token", strings.TrimSpace(token)}
 		}
-		args = append(args, "--data-dir", n.data, "--name", n.name, "--listen", n.addr(), "--http", "127.0.0.1:0", "--tree", "server="+n.tree)
+		args = append(args, "--data-dir", n.data, "--name", n.name, "--listen", n.addr(), "--http", n.page.Addr.String())
+		args = append(args, "--tree", "server="+n.tree)
 		if _, err := d.gatesync(ctx, args...); err != nil {
 			return err
 		}
