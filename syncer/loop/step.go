@@ -1,6 +1,9 @@
 package loop
 
 import (
+	"errors"
+	"io/fs"
+
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/repair"
 )
@@ -48,4 +51,55 @@ type Aside struct {
 	Lost   manifest.Entry
 	Winner manifest.Revision
 	Why    repair.CopyReason
+}
+
+// Op is what a step does.
+type Op uint8
+
+const (
+	// PutFile places a file with its content and mode.
+	PutFile Op = iota + 1
+	// PutDir makes a directory, or changes its mode.
+	PutDir
+	// PutSymlink places a symbolic link.
+	PutSymlink
+	// SetMode changes the mode alone and keeps the mtime.
+	SetMode
+	// Remove deletes a file, a link or an empty directory.
+	Remove
+)
+
+// StepOutcome is how a step ended.
+type StepOutcome uint8
+
+const (
+	// StepDone means that the path has New, and Ancestor was saved.
+	StepDone StepOutcome = iota + 1
+	// StepSurprise means that the disk did not have the expected entry, and nothing was changed,
+	// or it was changed back. Look again.
+	StepSurprise
+	// StepBusy means that a program is writing the file. Try again later.
+	StepBusy
+	// StepLeft means that the directory still has ignored files and was left behind.
+	StepLeft
+	// StepNoRoom means that the file system is full or read-only. Try again later.
+	StepNoRoom
+	// StepFailed means a missing permission or an I/O error, as Err says. Try again later.
+	StepFailed
+	// StepKept means that a removal, a move or the switch of a link was not tried, because a file
+	// of the same Apply could not be written.
+	StepKept
+)
+
+// StepResult answers one Step.
+type StepResult struct {
+	Path     manifest.Path
+	Outcome  StepOutcome
+	Ancestor *Ancestor // with StepDone, as saved; nil: the path does not exist any more
+	Err      error
+}
+
+// Busy reports whether the step is worth another try within this push.
+func (r StepResult) Busy() bool {
+	return r.Outcome == StepBusy || r.Outcome == StepSurprise && !errors.Is(r.Err, fs.ErrPermission)
 }

@@ -95,7 +95,8 @@ func TestAnApplicationOfServerXMLStaysUnlessItChangesItsForm(t *testing.T) {
 
 	removal := manifest.Commit{Revision: 8, Changes: []manifest.Committed{{Path: "shop.war"}}}
 	report := s.follower.Look(artifact.Facts{
-		Now: s.now.Add(time.Second), Changed: true, Commits: []manifest.Commit{removal}, View: manifest.View{Revision: 8, Manifest: manifest.New()},
+		Now: s.now.Add(time.Second), Changed: true, Commits: []manifest.Commit{removal},
+		View: manifest.View{Revision: 8, Manifest: manifest.New()},
 	})
 	namesCause := func(it artifact.Item) bool {
 		return it.State == artifact.Refused && it.Revision == 8 && strings.Contains(it.Why, "could not start again")

@@ -80,7 +80,8 @@ func (d *diagnoser) reportsOf(m status.MemberStatus) {
 		add(MemberNotReady, Warning, showStatus, "is not ready, so its /serving answers 503", UnreadyOf(m))
 	}
 	if m.ReadyLacking > 0 {
-		add(MemberReadyDespiteHold, Warning, showHeld, staysReady, "It lacks "+text.Plural(m.ReadyLacking, "path")+" of the cluster.", untilStandIn)
+		lacks := "It lacks " + text.Plural(m.ReadyLacking, "path") + " of the cluster."
+		add(MemberReadyDespiteHold, Warning, showHeld, staysReady, lacks, untilStandIn)
 	}
 	if len(m.Trees) > 0 {
 		d.treesOf(m)
