@@ -27,9 +27,9 @@ func (l *Loop) leaveUnpacked(w *work, s sides) bool {
 		return true
 	}
 
-	const why = "the gateway's settings make it unpack a WAR into this folder here: " +
+	const whyNotWritten = "the gateway's settings make it unpack a WAR into this folder here: " +
 		"remove the folder from the cluster with `gatesync publish --remove`, ignore it, or change those settings"
-	l.holdBack(w, GuardUnpacked, why, manifest.Entry{})
+	l.holdBack(w, GuardUnpacked, whyNotWritten, manifest.Entry{})
 	return true
 }
 

@@ -18,8 +18,6 @@ import (
 	"github.com/gatesync/gatesync/syncer/repair"
 )
 
-const othersStay = "The other nodes do not change."
-
 // held plans approve, restore or retry.
 func (p Planner) held(ctx context.Context, r Request) (Plan, error) {
 	scope := map[manifest.Path]bool{}
@@ -78,13 +76,13 @@ func (p Planner) held(ctx context.Context, r Request) (Plan, error) {
 	return plan, nil
 }
 
-// addAccidents adds the deletions that had reached all nodes to the plan of a restore.
+// addAccidents completes the plan of a restore with what it does on the other nodes.
 func (plan *Plan) addAccidents(held browse.HeldTally, accidents []client.Accident) {
 	if len(accidents) == 0 {
+		plan.Effects[0] += " The other nodes do not change."
 		return
 	}
 
-	plan.Effects[0] = strings.TrimSuffix(plan.Effects[0], " "+othersStay)
 	for _, a := range accidents {
 		files := a.Files()
 		held.All.Files += len(files)
@@ -185,7 +183,7 @@ func describeHeld(verb, node string, items []*pb.HeldItem, tally browse.HeldTall
 	case "restore":
 		plan.Title = RestoreLabel(node, tally)
 		plan.Button = plan.Title
-		plan.Effects = []string{on + " gets the cluster's files back, and its own files become saved copies. " + othersStay}
+		plan.Effects = []string{on + " gets the cluster's files back, and its own files become saved copies."}
 	default:
 		plan.Title, plan.Button = "Retry on "+on, "Retry"
 		plan.Effects = []string{fmt.Sprintf("%s runs its failed hooks again, and retries %s.", on, tally.All)}

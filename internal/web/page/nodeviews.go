@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/internal/web/browse"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/repair"
 )
 
@@ -247,8 +248,8 @@ func (v *visit) held(ctx context.Context) (string, any, error) {
 func decisions(items []*pb.HeldItem, files browse.Committed) (out []decision) {
 	for _, item := range items {
 		actions := overview.ActionsFor(item.GetGuard(), item.GetWhy())
-		if advisesRestore := len(item.GetPath()) == 0 && strings.Contains(item.GetWhy(), "gatesync restore"); advisesRestore {
-			actions = []string{"restore"}
+		if loop.Guard(item.GetGuard()) == loop.GuardRoot {
+			actions = []string{"restore"} // an approval could delete all files, so it needs the command
 		}
 		if len(actions) == 0 {
 			continue
