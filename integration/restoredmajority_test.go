@@ -104,3 +104,42 @@ func TestPromise_OwnTree_ARestoreAdmitsNobodyAgain(t *testing.T) {
 		t.Errorf("the intact member has the saved copies %v, want none", copies)
 	}
 }
+
+// Later work has replaced one file of a lost revision. So none of that returns, and status names the saved copies.
+//
+//test:medium
+func TestALostRevisionThatLaterWorkReplacesIsSavedWhole(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	intact, restored := c.nodes[0], c.nodes[1:]
+	release := func(n *node, text string, names ...string) {
+		from := tempDir(t)
+		for _, name := range names {
+			write(t, from, name, text)
+		}
+		n.mustWithLeader("publish", "--from", from, ".")
+	}
+	release(intact, "old", "api.xml", "endpoint.xml")
+	disks := []diskSnapshot{restored[0].snapshotDisks(), restored[1].snapshotDisks()}
+	release(intact, "today", "api.xml", "endpoint.xml")
+	release(intact, "today", "other.xml")
+
+	for _, n := range c.nodes {
+		n.term()
+	}
+	for i, n := range restored {
+		disks[i].restore()
+		n.start()
+	}
+	release(restored[0], "later", "endpoint.xml")
+	intact.start()
+
+	c.allHave("other.xml", "today")
+	c.allHave("api.xml", "old")
+	c.allHave("endpoint.xml", "later")
+	intact.waitForConflicts(map[string]string{"api.xml": "today", "endpoint.xml": "today"})
+	if list := intact.must("conflicts"); !strings.Contains(list, "lost in a restore") {
+		t.Errorf("the list does not name the cause:\n%s", list)
+	}
+	restored[0].waitForStatus(patience, "2 edits that lost a conflict")
+}
