@@ -79,6 +79,18 @@ func (s *Store) Lacks(m Mark) bool {
 	return (complete || s.machine.Revision() >= m.Revision) && s.LacksFiles(m)
 }
 
+// HidesFork reports whether this node has applied another history up to a mark, although Raft finds the same term there.
+// Raft would then join the two logs. That happens if restored voters hold an election in a term that the cluster has had.
+func (s *Store) HidesFork(m Mark) bool {
+	term, hash := s.hashAt(m.Index)
+	if m.Index > s.fsm.applied.Load() || hash == 0 || term != m.Term {
+		return false
+	}
+
+	files, isKnown := s.machine.FilesDigestAt(m.Revision)
+	return hash != m.Hash || m.Revision > 0 && isKnown && files[0] != m.Files
+}
+
 // Rebuilding reports whether the log was replaced or went back, and has not caught up since.
 func (s *Store) Rebuilding() bool { return s.voteFloor.Load() != nil }
 

@@ -68,6 +68,7 @@ type answer struct {
 	WentBack   bool `json:"went_back,omitempty"`   // it lacks an entry that it, or its only voter, has had
 	Lists      bool `json:"lists,omitempty"`       // the other node is its member
 	Disowns    bool `json:"disowns,omitempty"`     // it has removed the other node, or the founder of its incarnation
+	HidesFork  bool `json:"hides_fork,omitempty"`  // it has applied another history with the same terms
 	Outdated   bool `json:"outdated,omitempty"`    // its voters have changed since its summary
 }
 
@@ -81,6 +82,7 @@ type side struct {
 type searchable interface {
 	Lacks(raftstore.Mark) bool
 	LacksFiles(raftstore.Mark) bool
+	HidesFork(raftstore.Mark) bool
 	Removed(cluster.NodeID) bool
 	Lists(cluster.NodeID) bool
 }
@@ -125,7 +127,7 @@ func lookUp(log searchable, ours, theirs *summary) answer {
 	passed := false // this log has the entry at which the other one has branched off
 	switch {
 	case leftToRaft(ours, theirs):
-		a.LacksLast = ours.End < theirs.Last.Index
+		a.LacksLast, a.HidesFork = ours.End < theirs.Last.Index, log.HidesFork(theirs.Last)
 	case ours.Incarnation == theirs.Incarnation:
 		a.LacksLast, a.WentBack = log.Lacks(theirs.Last), log.Lacks(theirs.Shared)
 		a.LacksFiles = a.LacksLast && log.LacksFiles(theirs.Last)

@@ -43,6 +43,8 @@ func judge(ours, theirs *side) ranking {
 	switch {
 	case either(disowns):
 		return foreign
+	case either(hidesFork):
+		return firstOf(ours, theirs, agreed, hasMajority, hasAppliedMore, newer)
 	case leftToRaft(&ours.summary, &theirs.summary), either(onlyObserves):
 		return agreed
 	case either(hasLeft):
@@ -66,6 +68,14 @@ func began(a, b *side, cause pb.IncarnationStart_Cause) bool {
 
 // disowns also holds for a cluster from a backup, because that may be a test.
 func disowns(a, b *side) bool { return a.Disowns || began(a, b, pb.IncarnationStart_BACKUP) }
+
+// hidesFork holds for two logs that Raft would join. Observers lead no log, and the digests decide between the followers of one leader.
+func hidesFork(a, b *side) bool {
+	haveSameLeader := a.Leader != "" && a.Leader == b.Leader
+	return a.HidesFork && !a.Observer && !b.Observer && !haveSameLeader
+}
+
+func hasAppliedMore(a, b *side) bool { return a.Last.Index > b.Last.Index }
 
 // onlyObserves holds for an observer that need not, or cannot, continue the cluster. It rebuilds its state if its parent differs.
 func onlyObserves(a, b *side) bool {

@@ -66,6 +66,9 @@ func (e *entry) LacksFiles(m raftstore.Mark) bool {
 	return m.Revision > 0 && e.find(func(o *entry) bool { return o.mark.Files == m.Files }) == nil
 }
 
+// HidesFork is false, because the model leaves the logs of several voters to Raft.
+func (*entry) HidesFork(raftstore.Mark) bool { return false }
+
 func (*entry) Removed(cluster.NodeID) bool { return false }
 
 // Lists stands for the address book if the log is empty.

@@ -18,7 +18,7 @@ type History interface {
 }
 
 // Origin is that of the revisions which this package commits.
-func Origin() manifest.Origin { return manifest.Origin{Kind: manifest.FromAPI, ID: "committed again"} }
+func Origin() manifest.Origin { return manifest.Origin{Kind: manifest.FromAPI, ID: "an intact member"} }
 
 // fork is one tree in two logs that have parted.
 type fork struct {

@@ -115,6 +115,7 @@ func (d *diagnoser) missingContent(m status.MemberStatus) {
 func (d *diagnoser) down(m status.MemberStatus) Down {
 	down := Down{Name: m.Name, Address: m.Address, Why: m.Error, Quorum: d.status.Quorum, Successor: Successor(d.status, m)}
 	down.TimedOut = m.TimedOut
+	down.OtherCA = m.OtherCA
 	down.ClockAhead = clockAhead(m)
 	down.Briefly = BrieflySilent(m, d.now)
 	down.Seen = "It has not been seen since this daemon started."
@@ -147,6 +148,7 @@ type Down struct {
 	Seen          string // a sentence that says when it last answered; may be empty
 	Why           string // the error of the last attempt
 	TimedOut      bool   // that attempt got no answer
+	OtherCA       bool   // it has answered, with another CA
 	Successor     string // the member that answers at its address
 	Quorum        bool   // without one, no member can be removed
 	Briefly       bool   // see BrieflySilent
@@ -172,6 +174,14 @@ func (m Down) Finding() Finding {
 			Code: MemberDown, Severity: Problem, Member: m.Name, Detail: m.Why, Command: RunDoctor,
 			Title:  fmt.Sprintf("%s cannot connect, because its clock and this one differ by %s", m.Name, skew),
 			Advice: setTheClock,
+		}
+	}
+
+	if m.OtherCA {
+		return Finding{
+			Code: MemberDown, Severity: Problem, Member: m.Name, Title: m.Name + " runs, but has another CA than this node",
+			Detail: "One side has missed `rotate-ca`, or was restored from an older state.", Command: showStatus, On: m.Name,
+			Advice: "The side without a quorum joins the other one again, with a new token. It then brings back what only it has.",
 		}
 	}
 
