@@ -88,17 +88,13 @@ func (s *Syncer) passing(ctx context.Context, e loop.Propose, judge Check) (pass
 			}
 		}
 
-		var held map[manifest.Path]loop.Note
 		if why != "" {
-			held = notesOfMalformed(changes, e.Malformed, why)
-			if len(held) == 0 || len(held) == len(changes) {
-				return nil, why, nil
-			}
-		} else {
-			passed := pass // the loop may read it after ctx has ended
-			named := s.stillNamed(passed)
-			held, err = ask(ctx, s, func(l *loop.Loop) map[manifest.Path]loop.Note { return l.ToWithholdWith(passed, rest.Has, named) })
+			return nil, why, nil
 		}
+
+		passed := pass // the loop may read it after ctx has ended
+		named := s.stillNamed(passed)
+		held, err := ask(ctx, s, func(l *loop.Loop) map[manifest.Path]loop.Note { return l.ToWithholdWith(passed, rest.Has, named) })
 		if len(held) == 0 {
 			if len(refused) > 0 {
 				s.inbox.post(loop.Passed{Changes: pass})
@@ -113,17 +109,6 @@ func (s *Syncer) passing(ctx context.Context, e loop.Propose, judge Check) (pass
 			return nil, "all of its changes are held", nil
 		}
 	}
-}
-
-// notesOfMalformed returns a note with a refusal for each change that is malformed.
-func notesOfMalformed(changes []manifest.Change, isMalformed map[manifest.Path]bool, why string) map[manifest.Path]loop.Note {
-	notes := map[manifest.Path]loop.Note{}
-	for _, c := range changes {
-		if isMalformed[c.Path] {
-			notes[c.Path] = loop.Note{Guard: loop.GuardCheck, Reason: repair.ParseReason(why)}
-		}
-	}
-	return notes
 }
 
 // stillNamed asks Config.StillNamed about some changes.

@@ -41,6 +41,7 @@
 //	oldfiles   tells edits from a restored backup and from a new installation
 //	openfile   when a file that stays open for writing is complete
 //	operation  which operations on a tree run together, wait, or cancel each other
+//	outbox     the edits that wait for their gateway, and the units in which edits leave
 //	product    recognizes a new installation of a gateway, and decides about the files of another version
 //	repair     why a change is held, and which held changes a repair must not spread
 //	rules      the cluster's rules of a tree, and how they combine with a node's settings

@@ -87,7 +87,7 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 		Time:   s.cfg.Now().UnixNano(), Changes: e.Changes, Import: e.Import, IsUntried: e.IsUntried,
 	}
 	set.Message = s.messageOf(e)
-	if s.cfg.Check != nil || s.cfg.Loop.IsLarge(e.Changes) { // only an atomic changeset can span log entries
+	if s.cfg.Check != nil || e.HasUnit || s.cfg.Loop.IsLarge(e.Changes) { // only an atomic changeset can span log entries
 		set.Mode = manifest.Atomic // the check may refuse a part of what has passed together
 	}
 	if s.cfg.Inline != nil {

@@ -261,6 +261,10 @@ func (sc *scanner) scan(ctx context.Context, dirs map[manifest.Path]bool) (entri
 	if err := sc.s.tree.Root().Verify(g); err != nil {
 		return w.entries, err // an emptied root looks like many deletions
 	}
+	if len(w.swapped) > 0 {
+		sc.s.inbox.post(loop.Listing{Dirs: w.swapped})
+		defer sc.s.inbox.post(loop.Listed{Dirs: w.swapped})
+	}
 	sc.s.inbox.hint(w.hints...)
 	sc.unread = w.unread
 	if len(dirs) > 0 {
@@ -281,6 +285,7 @@ type walk struct {
 	s       *Syncer
 	fs      vfs.FS
 	hints   []manifest.Path // paths that may differ
+	swapped []manifest.Path // directories that are not the ones of their ancestors
 	unread  []loop.Trouble  // directories that could not be listed
 	entries int
 	closed  map[manifest.Path]bool // the unread directories of the running compare
@@ -302,7 +307,11 @@ func (w *walk) visit(p manifest.Path, st vfs.Stat, was loop.Ancestor) error {
 		return nil
 	}
 	w.entries++
-	if !w.s.tree.Unchanged(st, was) || was.Entry.IsTreeLink() { // the other tree may have moved
+	isSwapped := st.Kind == manifest.Dir && was.Entry.IsDir() && was.Stamp.Ino != 0 && st.Ino != was.Stamp.Ino && !w.s.onMount()
+	if isSwapped {
+		w.swapped = append(w.swapped, p)
+	}
+	if isSwapped || !w.s.tree.Unchanged(st, was) || was.Entry.IsTreeLink() { // the other tree may have moved
 		w.hints = append(w.hints, p)
 	} else {
 		w.s.tree.NoteAccess(p, st, was.Entry)

@@ -32,7 +32,7 @@ func (s *Syncer) Settle(ctx context.Context) error { return s.SettleSince(ctx, t
 
 // SettleSince is Settle for a command that answers only for the writes from some time on. See loop.Recheck.
 func (s *Syncer) SettleSince(ctx context.Context, since time.Time) error {
-	return s.settleAfter(ctx, s.Rescan, loop.Recheck{Since: since}, isSettled)
+	return s.settleAfter(ctx, s.Rescan, loop.Recheck{Since: since, AwaitsVerdicts: true}, isSettled)
 }
 
 // SettleBesidePolls is Settle without the edits that wait for their gateway. They are not the caller's, and must not delay it.
@@ -42,7 +42,7 @@ func (s *Syncer) SettleBesidePolls(ctx context.Context) error {
 
 // SettleStart is Settle for what was written before the tree was opened, which needs no second scan.
 func (s *Syncer) SettleStart(ctx context.Context) error {
-	return s.settleAfter(ctx, s.awaitFirstScan, loop.Recheck{}, isSettled)
+	return s.settleAfter(ctx, s.awaitFirstScan, loop.Recheck{AwaitsVerdicts: true}, isSettled)
 }
 
 // awaitFirstScan is Rescan, unless the scan of the start has read all of a root that is still there.

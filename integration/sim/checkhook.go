@@ -32,7 +32,10 @@ func (w *world) passesCheck(tree checkedTree) bool {
 		return true
 	}
 	for p, e := range tree {
-		if p != "keep" && (isWrong(e) || includes(e) && tree[included].Absent()) {
+		if w.faultOf(p, e) != "" {
+			return false
+		}
+		if w.opt.releases == 0 && p != "keep" && (isWrong(e) || includes(e) && tree[included].Absent()) {
 			return false
 		}
 	}
@@ -85,7 +88,7 @@ func (n *node) treeWith(changes []manifest.Change) checkedTree {
 // correctSome lets people delete the wrong files of most nodes, after the faults have ended.
 func (w *world) correctSome() {
 	for _, n := range w.nodes {
-		if !w.opt.Checks || n.gone || w.chance(0.2) {
+		if !w.opt.Checks || w.opt.releases > 0 || n.gone || w.chance(0.2) {
 			continue
 		}
 		w.after(10*time.Second+w.some(20*time.Second), func() {

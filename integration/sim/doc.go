@@ -15,6 +15,7 @@
 //   - the probes of a standby copy (standby.go), and the file work of moves (move.go, formerdir.go);
 //   - gateways (gateway.go, edit.go) and operators (operator.go, pin.go);
 //   - a majority that is restored from snapshots, and its intact nodes (restoredmajority.go, restoreddecisions.go, restoredoracle.go);
+//   - the log of a gateway that polls (verdicts.go), and applications with versions (applications.go), for the real package home;
 //   - stopped gateways and restored backups (backup.go), the planner that waits for writers (drafts.go),
 //     and what the other settings of the loop ask about (settings.go).
 //

@@ -7,28 +7,28 @@ import (
 )
 
 // exception is a limit that docs/reference/limits.md names. An oracle may accept a violation only for one
-// of these. The value is the section of the manual, and then what that section allows.
+// of these. The value is the section of the manual, and then the words with which that section allows it.
 type exception string
 
 const (
-	overwrittenByGateway exception = "limits.md#an-edit-can-be-lost: the gateway overwrites or deletes its own edit"
-	lostWithDisk         exception = "limits.md#an-edit-can-be-lost: an edit or a conflict is lost with its only disk"
-	lostWithPower        exception = "limits.md#damaged-files-can-reach-all-gateways: a power cut damages a file that was not flushed"
-	damagedAsNew         exception = "limits.md#damaged-files-can-reach-all-gateways: a damaged file is new after the history was trimmed"
-	damagedAndIgnored    exception = "limits.md#damaged-files-can-reach-all-gateways: a damaged file is new after it was ignored"
+	overwrittenByGateway exception = "limits.md#an-edit-can-be-lost: the gateway overwrites it before the daemon has read it"
+	lostWithDisk         exception = "limits.md#an-edit-can-be-lost: are lost with their node's disk"
+	lostWithPower        exception = "limits.md#damaged-files-can-reach-all-gateways: A power cut has damaged a file"
+	damagedAsNew         exception = "limits.md#damaged-files-can-reach-all-gateways: its node starts after more than `history.keep`"
+	damagedAndIgnored    exception = "limits.md#damaged-files-can-reach-all-gateways: A power cut has damaged an ignored file"
 
-	approvedPath        exception = "limits.md#files-can-be-deleted-on-all-gateways: an operator approves a held path"
-	approvedRoot        exception = "limits.md#files-can-be-deleted-on-all-gateways: an operator approves a replaced directory"
-	restoredAndApproved exception = "limits.md#files-can-be-deleted-on-all-gateways: a deletion on a mount is restored and approved at once"
-	concurrentDeletions exception = "limits.md#files-can-be-deleted-on-all-gateways: two nodes empty a tree together"
-	beatenReplacement   exception = "limits.md#files-can-be-deleted-on-all-gateways: a replacement loses a conflict"
-	windowReset         exception = "limits.md#files-can-be-deleted-on-all-gateways: a restart resets the one-minute window"
-	writtenToNewRoot    exception = "limits.md#an-edit-can-become-a-saved-copy: a write to a replaced root is a conflict"
-	unrecordedWrite     exception = "limits.md#old-files-can-reach-all-gateways: an unrecorded write counts as an edit"
+	approvedPath        exception = "limits.md#files-can-be-deleted-on-all-gateways: You ask for it, with `approve`"
+	approvedRoot        exception = "limits.md#files-can-be-deleted-on-all-gateways: You approve a replaced directory"
+	restoredAndApproved exception = "limits.md#files-can-be-deleted-on-all-gateways: run `approve` and `restore` at once"
+	concurrentDeletions exception = "limits.md#files-can-be-deleted-on-all-gateways: Two nodes delete different files"
+	beatenReplacement   exception = "limits.md#files-can-be-deleted-on-all-gateways: Two nodes create the replacement"
+	windowReset         exception = "limits.md#files-can-be-deleted-on-all-gateways: the deletions of the last minute no longer count"
+	writtenToNewRoot    exception = "limits.md#an-edit-can-become-a-saved-copy: a write into a restored tree"
+	unrecordedWrite     exception = "limits.md#old-files-can-reach-all-gateways: You undo a write just before the daemon crashes"
 
-	heldPath exception = "guarantees.md#all-nodes-end-with-the-same-files: status reports the path as held"
+	heldPath exception = "guarantees.md#all-nodes-end-with-the-same-files: held and refused paths"
 
-	lateSteward exception = "limits.md#what-can-be-lost-on-a-shared-directory: a former steward writes late"
+	lateSteward exception = "limits.md#what-can-be-lost-on-a-shared-directory: A suspended steward that resumes"
 )
 
 // use counts that an oracle has accepted a violation because of an exception.

@@ -35,6 +35,7 @@ func (n *node) do(e loop.Effect) {
 		}
 	case loop.Propose:
 		n.checkAppsProposedWhole(e)
+		n.checkUnitsProposedWhole(e)
 		n.check(e)
 	case loop.Fetch:
 		for _, ref := range e.Blobs {
@@ -52,7 +53,10 @@ func (n *node) do(e loop.Effect) {
 	case loop.Follow:
 		n.persist(job{followed: e.Revision, looked: true})
 	case loop.Keep:
-		n.saveConflict(e.Path, e.Aside.Lost)
+		// Like worktree.KeepAside, this lists no copy whose content a power cut has taken. The ledger still judges that loss.
+		if lost := e.Aside.Lost; !lost.HasContent() || n.store.has(lost.Digest) {
+			n.saveConflict(e.Path, lost)
+		}
 	case loop.Opened:
 		w.trace("node %d: holds the edits from the time when its tree was read-only", n.index)
 		n.persist(job{opened: true})

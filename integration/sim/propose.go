@@ -43,7 +43,7 @@ func (n *node) offer(e loop.Propose) {
 			o.cs.Changes[i].MissingSince += int64(n.skew)
 		}
 	}
-	if n.w.opt.Checks {
+	if n.w.opt.Checks || e.HasUnit {
 		o.cs.Mode = manifest.Atomic
 	}
 	for _, c := range e.Changes {

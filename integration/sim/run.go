@@ -185,6 +185,9 @@ func (w *world) scheduleWriters() {
 	for range w.opt.treeLinks {
 		w.during(w.linkOtherTree)
 	}
+	for range w.opt.releases {
+		w.during(func() { w.someNode().release() })
+	}
 	for range w.opt.versionChanges {
 		w.during(func() { w.someNode().changeVersion() })
 		w.during(func() { w.someNode().endSessions() })

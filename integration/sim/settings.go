@@ -63,7 +63,7 @@ func (n *node) loopConfig() loop.Config {
 	cfg.LostLock = n.lostLock
 	cfg.LocalTarget = n.localTarget
 	if opt.judges {
-		cfg.UnitOf = unitOf
+		cfg.WholeOf = wholeOf
 	}
 
 	if opt.configured != nil {

@@ -67,6 +67,12 @@ func TestPromise_Gateway_SimulatedChecks(t *testing.T) { simulate(t, CheckOption
 //test:medium
 func TestPromise_Gateway_SimulatedFolders(t *testing.T) { simulate(t, folderOptions, 50) }
 
+// TestPromise_Gateway_SimulatedUnits replaces applications by hand, with faulty, cut-off and renamed versions.
+// The real decisions judge them, and no revision has a part of a release.
+//
+//test:medium
+func TestPromise_Gateway_SimulatedUnits(t *testing.T) { simulate(t, applicationOptions, 100) }
+
 // TestSimulatedReplacedFolders moves new versions onto the names of applications.
 //
 //test:medium
@@ -160,7 +166,7 @@ func TestExceptionsCiteTheManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	citation, found := regexp.MustCompile(`^"([./a-z-]+\.md)#([a-z-]+): `), 0
+	citation, found := regexp.MustCompile(`^"([./a-z-]+\.md)#([a-z-]+): (.+)"$`), 0
 	for node := range ast.Preorder(file) {
 		spec, ok := node.(*ast.ValueSpec)
 		if !ok || fmt.Sprint(spec.Type) != "exception" {
@@ -175,8 +181,11 @@ func TestExceptionsCiteTheManual(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !strings.Contains(strings.ToLower(string(page)), "# "+strings.ReplaceAll(m[2], "-", " ")+"\n") {
-			t.Errorf("%s cites the section %s, which docs/reference/%s does not have", spec.Names[0], m[2], m[1])
+
+		_, rest, _ := strings.Cut(strings.ToLower(string(page)), "# "+strings.ReplaceAll(m[2], "-", " ")+"\n")
+		section, _, _ := strings.Cut(rest, "\n## ")
+		if !strings.Contains(section, strings.ToLower(m[3])) {
+			t.Errorf("%s quotes %q, which the section %s of docs/reference/%s does not say", spec.Names[0], m[3], m[2], m[1])
 		}
 	}
 	if found == 0 {

@@ -32,6 +32,8 @@ type world struct {
 	oracle      oracle
 	ledger      ledger
 	ignore      clusterRules
+	versions    map[manifest.Digest]version // of the applications
+	services    map[string]serviceState
 	late        map[manifest.Digest]bool           // what commands have written after they had lost their lock
 	outdated    map[manifest.Path][]manifest.Entry // lost versions that later lost ones have replaced
 	texts       int                                // number of contents so far, which makes each new one unique
@@ -45,7 +47,8 @@ func newWorld(opt Options) *world {
 	return &world{
 		opt: opt, rng: rand.New(rand.NewPCG(opt.Seed, 42)), now: epoch,
 		cut: map[[2]int]bool{}, oracle: newOracle(), ledger: newLedger(),
-		late: map[manifest.Digest]bool{}, outdated: map[manifest.Path][]manifest.Entry{},
+		late:     map[manifest.Digest]bool{},
+		versions: map[manifest.Digest]version{}, services: map[string]serviceState{}, outdated: map[manifest.Path][]manifest.Entry{},
 	}
 }
 

@@ -111,6 +111,9 @@ func (d draw) faults() (all []string) {
 		if r.Synced.SilentLosses > 0 {
 			fail("seed %d has a silent loss", r.Seed)
 		}
+		if r.Synced.FalseSuccesses > 0 {
+			fail("seed %d has a false success", r.Seed)
+		}
 		if earlier, isKnown := d.released[r.Seed]; isKnown && earlier.Story != r.Story {
 			fail("seed %d had another story in the last release, so record that release again", r.Seed)
 		}

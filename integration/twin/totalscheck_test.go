@@ -30,6 +30,7 @@ func TestTheFaultsOfADraw(t *testing.T) {
 		"many stories are a bit worse":   {12, func(r *result) { r.Synced.Stale++ }, "4012 stale answers, and the last release had 4000"},
 		"many stories need approve":      {12, func(r *result) { r.Synced.Approvals = 1 }, "12 approvals"},
 		"a silent loss":                  {1, func(r *result) { r.Synced.SilentLosses = 1 }, "seed 0 has a silent loss"},
+		"a false success":                {1, func(r *result) { r.Synced.FalseSuccesses = 1 }, "seed 0 has a false success"},
 		"a lost API":                     {1, func(r *result) { r.Synced.Lost = 1 }, "1 APIs stay lost, and 0 on the shared directory"},
 		"an API that both lose":          {1, func(r *result) { r.Synced.Lost, r.Shared.Lost = 1, 1 }, ""},
 		"a ratio just below the limit":   {40, func(r *result) { r.Shared.Failed = 63 }, ""},

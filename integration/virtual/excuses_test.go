@@ -53,6 +53,7 @@ const (
 	exemptEarlierConflict  excuse = "earlier-conflict"
 	exemptUnsaved          excuse = "unsaved"
 	exemptUnhealthy        excuse = "unhealthy"
+	exemptCutShort         excuse = "cut-short"
 	exemptTwoFailures      excuse = "two-failures"
 )
 
@@ -66,17 +67,17 @@ func limitSentences() map[excuse]string {
 		limitRecover:     "Changes that only the lost voters had committed are no longer in the cluster",
 		limitOldCluster:  "they continue as the old cluster until they reach the recovered node",
 		limitRejoin:      "the changes that only they had become saved copies",
-		limitJoiner:      "Files there that differ from the cluster's are replaced",
+		limitJoiner:      "So does a file of a joining node that differs from the cluster's",
 		limitOldTree:     "and that undoes one or two changes. It counts as edits",
 		limitUnseen:      "a newer file that you delete before the daemon has seen it comes back",
 		limitOfferedOnce: "A change is offered again only once",
-		limitConflict:    "nodes change one file at once, and the first to commit wins",
+		limitConflict:    "If two machines change one file at once, one version becomes a",
 		limitMayBeTorn:   "while a node's commit waits for its canary, a later edit of that file becomes a saved copy",
 		limitSameFile:    "A good version of a file is taken back with a bad or interrupted one that has replaced it",
 		limitBadBase:     "A take-back also replaces an edit of the bad version that its node could not commit",
 		limitOneChange:   "Good files are taken back together with a bad one of the same change",
-		limitDiscarded:   "gatesync keeps a saved copy of content that it replaces, unless a revision has it",
-		limitSuperseded:  "The refused one then becomes a saved copy",
+		limitDiscarded:   "So does an edit that you discard with `restore`, unless a revision has its content",
+		limitSuperseded:  "A refused hand edit becomes a saved copy when a later version is committed",
 		limitPairApart:   "One of two machines is ready while the other is down, even if it has just started and has missed changes",
 		limitOtherRoot:   "Another directory at the daemon's start is held, even if it was copied from the tree",
 		limitSubstitute:  "If the gateway that tries a bad change fails or is cut off, another one may load it too",
@@ -84,7 +85,7 @@ func limitSentences() map[excuse]string {
 		limitNoGateway:   "If no gateway runs or can be asked, a change goes to all nodes without a canary",
 		limitStartedBad:  "A gateway that starts with a bad edit keeps it until you correct it",
 		limitLastResort:  "a node that is unready only because of held deletions or a lost directory stays ready",
-		limitFrozenLock:  "A machine that is frozen for that long can continue its command",
+		limitFrozenLock:  "A machine is frozen for 30 seconds",
 		limitOldButLast:  "A node that holds a restored tree is ready if no current and healthy gateway is",
 		limitMayBeRepair: "If the old files may also be your rollback, the node stays ready unless it lacks a service",
 		limitMentioned:   "only mentions an earlier loss",

@@ -50,3 +50,19 @@ func (p *play) supersededCARs() (old []string) {
 	slices.Sort(old)
 	return old
 }
+
+const ruleWhole rule = "a new version travels with the deletion of the old one"
+
+// checkReleaseWasCutShort objects to an old version beside its next one, unless its user has not deleted it,
+// or the machine of that deletion has had a fault since.
+func (o *oracle) checkReleaseWasCutShort(old string) {
+	defer o.lock()()
+	faults := append(disabling(), rebuilt, reinstalled, restoredLog, restoredTrees, recovery)
+	isUndisturbedDeletion := func(w *write) bool {
+		return w.text == "" && w.node != nil && w.impliedBy == "" && !o.of(w.node).had(w.at, faults...)
+	}
+
+	if !o.excuse(exemptCutShort, !slices.ContainsFunc(o.ledger[old], isUndisturbedDeletion)) {
+		o.report(ruleWhole, old+" lies beside its next version")
+	}
+}

@@ -92,12 +92,19 @@ func (o *oracle) checkSaves() error {
 	history, err := readHistory(first)
 	defer o.lock()()
 	for _, w := range missing {
-		if o.isUndone(w, history[w.file]) && !o.excuse(exemptUnhealthy, o.facts[harmWritten]) {
+		if o.isUndone(w, history[w.file]) && !o.excuse(exemptUnhealthy, o.facts[harmWritten] && o.hasHarmBeside(w)) {
 			w.reported = true
 			o.report(ruleSaveKept, fmt.Sprintf("a revision has put back what was there before %s", w))
 		}
 	}
 	return err
+}
+
+// hasHarmBeside reports whether a harmful write may have shared a rollout with a save.
+func (o *oracle) hasHarmBeside(save *write) bool {
+	const rolloutTime = 3 * time.Minute
+	isBeside := func(w *write) bool { return w.isHarmful() && w.at.Sub(save.at).Abs() <= rolloutTime }
+	return len(o.ledger.where(isBeside)) > 0
 }
 
 // isUndone reports whether the last revision with a save was followed by the state before it, which no user has asked for.

@@ -2,7 +2,6 @@ package virtual
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -82,20 +81,11 @@ func TestOracleAcceptsAnEditDuringItsLook(t *testing.T) {
 }
 
 func TestEachLimitIsDocumented(t *testing.T) {
-	var manual []string
-	for _, pattern := range []string{"../../docs/*.md", "../../docs/reference/*.md", "../../cmd/gatesync/cli/lock.go"} {
-		pages, err := filepath.Glob(pattern)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, page := range pages {
-			manual = append(manual, strings.Fields(readFile(t, page))...)
-		}
-	}
+	manual := strings.Fields(readFile(t, "../../docs/reference/limits.md"))
 	for _, name := range declaredExcuses(t, "limit") {
 		sentence := limitSentences()[name]
 		if sentence == "" || !strings.Contains(strings.Join(manual, " "), sentence) {
-			t.Errorf("the manual does not say %q, so the oracle may not accept the limit %s", sentence, name)
+			t.Errorf("the page of limits does not say %q, so the oracle may not accept the limit %s", sentence, name)
 		}
 	}
 }

@@ -18,6 +18,7 @@ func userVerbs() map[string]verb {
 	return map[string]verb{
 		"write":    {"FILES TEXT", func(s *session, args []string) error { return s.edit(args[0], args[1]) }},
 		"remove":   {"FILES", func(s *session, args []string) error { return s.edit(args[0], "") }},
+		"copy":     {"FILE FILE", (*session).copyFile},
 		"reload":   {"", (*session).reload},
 		"reloads":  {"[COUNT]", (*session).reloads},
 		"churn":    {"FILE SECONDS [SECONDS_BEHIND]", (*session).churn},
@@ -49,6 +50,15 @@ func (s *session) edit(pattern, text string) error {
 		s.oracle.edited(&write{node: s.node, file: file, text: text, content: content, byProgram: s.isProgram}, string(replaced))
 	}
 	return nil
+}
+
+// copyFile gives the content of a file a second name. The oracle does not learn of it, because its texts belong to one name.
+func (s *session) copyFile(args []string) error {
+	content, err := os.ReadFile(s.node.Path(args[0]))
+	if err != nil {
+		return err
+	}
+	return s.node.Write(args[1], string(content))
 }
 
 // reload reloads nginx by hand. A user of a stopped one gets an error, and goes on.

@@ -162,6 +162,7 @@ func refusedFile(n *vcluster.Node) string {
 // the gateways for which `status` advises it. False advice is not followed, so the cluster does not settle.
 func (p *play) followAdvice() {
 	for _, file := range p.supersededCARs() {
+		p.oracle.checkReleaseWasCutShort(file)
 		n := p.Gateways()[0]
 		(&session{play: p, node: n}).run(line{node: n.Name, steps: [][]string{{"remove", file}}})
 	}

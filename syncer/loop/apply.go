@@ -184,7 +184,13 @@ func (l *Loop) stepEnded(w *work, r StepResult) {
 		}
 		l.touches.add(w.path, l.now)
 		l.drafts.forget(w.path)
-		l.changedDirs.changes++ // also if the ancestor stays, as after a restore
+		l.changedDirs.changes++                             // also if the ancestor stays, as after a restore
+		if w.step.Merged != nil && w.step.Merged.Absent() { // the removal is an edit of this disk, so the ancestor stays
+			agreed, _ := l.anc.Get(w.path)
+			agreed.Stamp.Racy = true
+			r.Ancestor = &agreed
+			l.emit(Record{Updates: []Update{{Path: w.path, Ancestor: r.Ancestor}}})
+		}
 		l.setAncestor(w, r.Ancestor)
 		delete(l.rewrites, w.path)
 		if c, _ := l.view.Manifest.Get(w.path); w.step.New.Entry.Satisfies(c.Entry) {

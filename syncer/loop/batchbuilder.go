@@ -3,6 +3,7 @@ package loop
 import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/outbox"
 	"github.com/gatesync/gatesync/syncer/repair"
 	"github.com/gatesync/gatesync/syncer/tempname"
 )
@@ -23,6 +24,7 @@ type batchBuilder struct {
 	l     *Loop
 	over  []manifest.Path // they take the place of directories
 	ledTo pathSet         // by links that are to be replaced, and wait
+	unit  *outbox.Unit    // that it is taking, or nil
 }
 
 func (bb *batchBuilder) bigFiles() {
@@ -62,12 +64,14 @@ func (bb *batchBuilder) smallChanges() {
 	// Each batch is checked together with all refused edits, so many of these would make small batches cost quadratic time.
 	bounds, factor := l.cfg, 1+2*len(l.refusals.seen)/max(1, l.cfg.BatchChanges)
 	bounds.BatchChanges, bounds.BatchBytes = factor*bounds.BatchChanges, factor*bounds.BatchBytes
-	bb.complete(batch{}, bounds, l.cfg)
+	bb.complete(batch{}, bounds)
 }
 
-// complete adds the small changes and the deletions to b, each up to their bounds, and proposes it.
-func (bb *batchBuilder) complete(b batch, bounds, removalBounds Config) {
+// complete adds the small changes to b up to some bounds, and proposes it. If all of them fit, it also takes
+// all judged deletions, so that one accident is one revision.
+func (bb *batchBuilder) complete(b batch, bounds Config) {
 	l := bb.l
+	bb.units(&b, bounds)
 	for p := range l.proposals.small.all() {
 		if b.full(bounds) {
 			break
@@ -84,14 +88,21 @@ func (bb *batchBuilder) complete(b batch, bounds, removalBounds Config) {
 			bb.keepFor(p)
 		}
 	}
-	bb.removals(&b, removalBounds)
-	for _, p := range bb.over {
-		if bb.cleared(p, &b) {
-			bb.add(p, &b)
-		}
+	if !b.full(bounds) {
+		bb.removals(&b)
 	}
+	bb.replaceDirs(&b)
 	l.proposals.lane.full = false
 	l.sendInLane(b)
+}
+
+// replaceDirs adds the paths that take the place of a directory which b empties.
+func (bb *batchBuilder) replaceDirs(b *batch) {
+	for _, p := range bb.over {
+		if !b.in.has(p) && bb.cleared(p, b) {
+			bb.add(p, b)
+		}
+	}
 }
 
 // directories adds the queued directories above p. By the order of the preset they may
@@ -122,14 +133,18 @@ func (bb *batchBuilder) take(p manifest.Path, b *batch) {
 
 // waits reports whether a queued path must wait for others that b does not have.
 func (bb *batchBuilder) waits(w *work, b *batch) bool {
-	return bb.l.ask(beforeOwnBatch, waitFacts{w: w, inBatch: b.in, ledTo: bb.ledTo})
+	return bb.l.ask(beforeOwnBatch, waitFacts{w: w, inBatch: b.in, ledTo: bb.ledTo, unit: bb.unit})
 }
 
-// add adds a path to b, and the old name of a moved file with it.
+// add adds a path to b, and the old name of a moved file with it, unless that goes with its own unit.
 func (bb *batchBuilder) add(p manifest.Path, b *batch) {
-	b.add(bb.change(bb.l.works.get(p)))
-	if old, moved := bb.l.deletions.moves.from[p]; moved && bb.l.proposals.removals.has(old) && bb.l.stillPasses(old) {
-		b.add(bb.change(bb.l.works.get(old)))
+	l := bb.l
+	b.add(bb.change(l.works.get(p)))
+
+	old, moved := l.deletions.moves.from[p]
+	isFree := moved && l.outbox.UnitOf(old) == nil && !b.in.has(old)
+	if isFree && l.proposals.removals.has(old) && l.stillPasses(old) {
+		b.add(bb.change(l.works.get(old)))
 	}
 }
 
@@ -159,23 +174,26 @@ func (b *batch) add(c manifest.Change) {
 	b.content += c.New.Size
 }
 
-// removals adds deletions, deepest first. A directory comes with or after everything that
-// is committed below it.
-func (bb *batchBuilder) removals(b *batch, bounds Config) {
-	l := bb.l
-	for p := range l.proposals.removals.backwards() {
-		if b.full(bounds) {
+// removals adds deletions, deepest first.
+func (bb *batchBuilder) removals(b *batch) {
+	for p := range bb.l.proposals.removals.backwards() {
+		if b.hasLargestFolder(bb.l.cfg) {
 			return
 		}
-		w := l.works.get(p)
-		was := l.view.Manifest.Entry(p)
-		switch {
-		case b.in.has(p), !l.stillPasses(p), bb.waits(w, b):
-		case was.IsDir() && !bb.emptied(p, b):
-			bb.notEmptied(w, manifest.Entry{}, "what stood in it is held", b)
-		default:
-			b.add(bb.change(w))
-		}
+		bb.removal(p, b)
+	}
+}
+
+// removal adds a deletion unless it must wait. A directory comes with or after everything that is committed below it.
+func (bb *batchBuilder) removal(p manifest.Path, b *batch) {
+	l := bb.l
+	w := l.works.get(p)
+	switch {
+	case b.in.has(p), !l.stillPasses(p), bb.waits(w, b):
+	case l.view.Manifest.Entry(p).IsDir() && !bb.emptied(p, b):
+		bb.notEmptied(w, manifest.Entry{}, "what stood in it is held", b)
+	default:
+		b.add(bb.change(w))
 	}
 }
 

@@ -85,12 +85,19 @@ func isLinkTarget(f waitFacts) (wait, bool) {
 }
 
 // lacksNewName delays the deletion of a moved file while its new name is on its way to the log.
-// An approved deletion does not wait for a name that the check or the gateway refuses.
+// An approved deletion does not wait for a name that is refused or gone. A judged deletion has its own unit,
+// so it waits only for the verdict on the file because of which the guard has let it pass.
 func lacksNewName(f waitFacts) (wait, bool) {
 	to, moved := f.deletions.moves.to[f.w.path]
-	if !moved || !f.proposals.removals.has(f.w.path) {
+	if !moved || !f.proposals.removals.has(f.w.path) || f.inBatch.has(to.path) {
 		return wait{}, false
 	}
-	isGivenUp := f.rulings[f.w.path] == Approve && f.notes.at(to.path).Guard.IsRefusal()
+	if f.outbox.Edit(f.w.path).IsAbout(manifest.Entry{}) {
+		next := f.works.get(to.path)
+		return wait{on: to.path}, next != nil && next.isOnTrial()
+	}
+
+	isRefusedOrGone := f.notes.at(to.path).Guard.IsRefusal() || f.notes.at(to.path).Guard == "" && !f.works.has(to.path)
+	isGivenUp := f.rulings[f.w.path] == Approve && isRefusedOrGone
 	return wait{on: to.path}, !isGivenUp && deletions.ContentOf(f.view.Manifest.Entry(to.path)) != to.what
 }

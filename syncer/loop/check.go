@@ -114,6 +114,7 @@ func (r *refusals) needsApproval(p manifest.Path, tree *readOnlyEdits) bool {
 func (l *Loop) holdProposal(w *work, n Note) {
 	c, _ := l.view.Manifest.Get(w.path)
 	n.Entry, n.Base = *w.proposal.entry, c.Revision
+	n = l.keepWithSuccessor(w.path, n)
 	l.note(w.path, n)
 	l.progress.noteRefused(w.path, n.Entry)
 	l.refusals.looked(w.obs)

@@ -170,6 +170,8 @@ type WriterGone struct{ Path manifest.Path }
 type Recheck struct {
 	// Since is set if the command answers only for the writes from then on. Earlier edits go on waiting for their writer.
 	Since time.Time
+	// AwaitsVerdicts is set if the command also waits for the edits that the gateway judges. No deletion then waits for a successor.
+	AwaitsVerdicts bool
 }
 
 // Applied answers an Apply, step by step.
@@ -295,8 +297,8 @@ type Propose struct {
 	IsApproved bool
 	// IsUntried is manifest.Changeset.IsUntried.
 	IsUntried bool
-	// Malformed has the paths that fall if the check refuses the batch, while the others get a check of their own. It may be empty.
-	Malformed map[manifest.Path]bool
+	// HasUnit is true if some of the changes must be committed together or not at all.
+	HasUnit bool
 	// Begun, of a joiner, is saved before anything is proposed (State.Begun).
 	Begun *manifest.Revision
 	AsOf  manifest.Revision // of the view with which the changes were compared

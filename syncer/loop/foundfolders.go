@@ -23,10 +23,12 @@ const (
 	maxFolderBytes   = 24 << 20
 )
 
-// Listing reports directories that have just appeared. A scan of each follows, and then Listed.
+// Listing reports directories that have just appeared, or that a scan has found in the place of another one.
+// The hints of their content follow, and then Listed.
 type Listing struct {
 	Dirs []manifest.Path
 	// Moved has the ctime of those that were renamed, or got their attributes, after the last change of their entries.
+	// It only tells which temporary names are content.
 	Moved map[manifest.Path]int64
 }
 
@@ -100,10 +102,9 @@ func (l *Loop) topOfNew(p manifest.Path) manifest.Path {
 
 func (l *Loop) listing(ev Listing) {
 	for _, dir := range ev.Dirs {
-		f := l.findFolder(dir)
-		movedAt, isMoved := ev.Moved[dir]
-		if f == nil && isMoved {
-			f = l.findReplacedFolder(dir)
+		f := l.findReplacedFolder(dir)
+		if f == nil {
+			f = l.findFolder(dir)
 		}
 		if f == nil {
 			continue
@@ -111,7 +112,7 @@ func (l *Loop) listing(ev Listing) {
 
 		f.grown, f.isReady = l.now, false
 		f.unlisted.add(dir)
-		if isMoved {
+		if movedAt, isMoved := ev.Moved[dir]; isMoved {
 			f.movedAt[dir] = movedAt
 		}
 	}

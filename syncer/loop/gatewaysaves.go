@@ -88,7 +88,8 @@ func (w *work) isKept() bool {
 func (l *Loop) awaitsSave(w *work, f *pathFacts) bool {
 	if l.mustWait(afterGuards, w) {
 		l.unjudged.missing.drop(w.path) // it may come back, so other changes do not wait for it
-		w.record().gathered = time.Time{}
+		w.record().isGathered = false
+		l.outbox.EndMissing(w.path)
 		return true
 	}
 
@@ -96,39 +97,19 @@ func (l *Loop) awaitsSave(w *work, f *pathFacts) bool {
 	if wasUnjudged && f.disk.Absent() {
 		l.awaitJudgement(w.path)
 	}
-	if w.obs.fate() == artifact.WholeSave && w.waits().gathered.IsZero() {
+	if w.obs.fate() == artifact.WholeSave && !w.waits().isGathered {
 		l.gatherParts(w)
 	}
 	return false
 }
 
-// gatherParts asks for a look at the other parts of a whole save, unless they are on their way already.
+// gatherParts makes one unit of a whole save. It asks for a look at the other parts, unless they are on their way already.
 func (l *Loop) gatherParts(w *work) {
-	w.record().gathered = l.now
+	w.record().isGathered = true
 	for _, p := range w.obs.Verdict.Parts {
 		if other := l.works.get(p); other == nil || other.isKept() || other.state == waiting && other.waits().cause == byOpenSave {
 			l.hint(p)
 		}
 	}
-}
-
-// lacksPartsOfSave makes a queued path wait until the other parts of its save are queued, too. These may wait for deletions.
-func lacksPartsOfSave(f waitFacts) (wait, bool) {
-	until := f.w.waits().gathered.Add(maxSeriesWaits * f.cfg.Burst)
-	if f.w.obs.fate() != artifact.WholeSave || !f.now.Before(until) {
-		return wait{}, false
-	}
-
-	for _, p := range f.w.obs.Verdict.Parts {
-		other := f.works.get(p)
-		if other == nil || other.stuck() {
-			continue
-		}
-		awaitsLook := other.state == lookDue || other.state == looking
-		awaitsPath := other.state == waiting && other.step == nil
-		if awaitsLook || awaitsPath || f.proposals.parked.has(p) || f.deletions.candidates.has(p) {
-			return wait{until: until, on: p}, true
-		}
-	}
-	return wait{}, false
+	l.declare(append([]manifest.Path{w.path}, w.obs.Verdict.Parts...))
 }

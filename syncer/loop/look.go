@@ -271,6 +271,7 @@ func (l *Loop) looked(ev Looked) {
 func (l *Loop) takeObservation(w *work, obs Observation) {
 	if obs.Result != Gone {
 		w.foundPresent() // also if the file changed during the look
+		l.outbox.EndMissing(w.path)
 	}
 	l.open.looked(obs, l.view.Manifest, l.now)
 	switch {
@@ -386,6 +387,7 @@ func (l *Loop) absenceConfirmed(w *work, obs Observation) bool {
 		l.awaitJudgement(w.path)
 		l.deletions.saw(l.now, 2*l.cfg.Settle)
 		w.obs = &obs
+		l.noteMissing(w)
 		l.lookLater(w, l.settle(w))
 		l.hintBelow(w)
 		return false

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/outbox"
 )
 
 // Config is what a Loop is told once, by New.
@@ -58,8 +59,8 @@ type Config struct {
 	OtherVersion func(manifest.Path, manifest.Entry) Guard
 	// LostLock returns the name of a lock if an edit of the path may come from a command that has lost it, or "". It may be nil.
 	LostLock func(tree string, p manifest.Path, committed manifest.Node) string
-	// UnitOf returns what the gateway here deploys a path with, if its edits wait for that gateway (ownedits.go). It may be nil.
-	UnitOf func(p manifest.Path, committed *manifest.Manifest) artifact.Unit
+	// WholeOf returns what the gateway here deploys a path with, if its edits wait for that gateway (ownedits.go). It may be nil.
+	WholeOf func(p manifest.Path, committed *manifest.Manifest) artifact.Whole
 	// Retires reports whether the gateway here deletes a file by itself that the log has deleted (retiring.go). It may be nil.
 	Retires func(p manifest.Path, committed *manifest.Manifest) bool
 	// LocalTarget returns where a link into another tree leads on this node, or why it cannot be written. It may be nil.
@@ -139,7 +140,8 @@ type Loop struct {
 	firstImport firstImport
 	drafts      drafts
 	streaks     streaks
-	ownEdits    ownEdits
+	outbox      *outbox.Outbox
+	lastEdits   listedEdits
 
 	// The state of the guards.
 	notes         *noteMap
@@ -185,7 +187,7 @@ func New(cfg Config, st State) *Loop {
 	}
 	l.gap.begin(l.location.LocationChanged)
 
-	l.ownEdits.waiting = pathSet{}
+	l.outbox = outbox.New()
 	l.deployed = pathSet{}
 	l.lateLooks = pathSet{}
 	l.judged = map[manifest.Path]judgedEntry{}
@@ -282,6 +284,9 @@ func (l *Loop) take(ev Event) {
 		l.streaks.awaitedAt = l.now
 		l.finishDraftsOf(ev)
 		l.recheckBusy(ev)
+		if ev.AwaitsVerdicts {
+			l.outbox.Ask()
+		}
 	case Finished:
 		l.finishDrafts(ev.UpTo)
 	case Judged:

@@ -123,10 +123,15 @@ func (g *deletionGuard) expire(now time.Time, window time.Duration) {
 	}
 	old := func(at time.Time) bool { return at.Add(window).Before(now) }
 	g.recent = slices.DeleteFunc(g.recent, func(d recentDeletion) bool { return old(d.at) })
-	maps.DeleteFunc(g.arrivals, func(_ manifest.Path, a arrival) bool { return old(a.at) })
-	maps.DeleteFunc(g.edits, func(_ manifest.Path, at time.Time) bool { return old(at) })
+	maps.DeleteFunc(g.arrivals, func(_ manifest.Path, a arrival) bool { return old(a.at) && !g.mayExcuse(a.at) })
+	maps.DeleteFunc(g.edits, func(_ manifest.Path, at time.Time) bool { return old(at) && !g.mayExcuse(at) })
 	// These are new ones, because maps and slices keep their memory.
 	g.recent, g.arrivals, g.edits = slices.Clone(g.recent), maps.Collect(maps.All(g.arrivals)), maps.Collect(maps.All(g.edits))
+}
+
+// mayExcuse reports whether a file that came at some time may count for a deletion that waits for its gateway.
+func (g *deletionGuard) mayExcuse(came time.Time) bool {
+	return !g.onTrialFrom.IsZero() && !came.Before(g.onTrialFrom)
 }
 
 // manyArrivals is the number from which their memory is worth waking a tree in which nothing happens.

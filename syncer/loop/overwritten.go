@@ -15,7 +15,7 @@ func (l *Loop) saveOverwrittenEdit(w *work, obs *Observation) {
 	// A write-back with the committed bytes cannot be told from a person's undo. But gateways refuse what the check refuses.
 	mayBeWriteBack := obs.PrintedAgain && note.Guard != ""
 	isFromMemory := obs.fate() == artifact.Outdated || obs.fate() == artifact.Reprint || obs.MayBeFromMemory && note.Guard == ""
-	if !obs.isByGateway() && !mayBeWriteBack && !isFromMemory || w.hasOverwrittenTrial(obs) {
+	if !obs.isByGateway() && !mayBeWriteBack && !isFromMemory || l.hasOverwrittenTrial(w, obs) {
 		return
 	}
 

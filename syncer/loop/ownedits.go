@@ -1,15 +1,20 @@
 package loop
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/deletions"
+	"github.com/gatesync/gatesync/syncer/oldfiles"
+	"github.com/gatesync/gatesync/syncer/outbox"
 	"github.com/gatesync/gatesync/syncer/repair"
 )
 
-// This file keeps a hand edit on its node until the gateway there has judged it (Config.UnitOf).
+// This file keeps a hand edit on its node until the gateway there has judged it (Config.WholeOf).
 // The loop lists such edits in its Outlook, and carries out the decisions of package internal/rollout/home.
 
 // Judged has the decisions about some edits of an Outlook. A decision has no effect if its path has changed since.
@@ -17,61 +22,45 @@ type Judged struct{ Decisions []artifact.Decision }
 
 func (Judged) event() {}
 
-// trial is the wait of one edit for its gateway.
-type trial struct {
-	entry manifest.Entry
-	since time.Time
-	step  artifact.Step
-	// mayFailCheck is that of the last decision.
-	mayFailCheck bool
-	// isOfAnyContent is set for a file without a verdict of its own. A program may write that again faster than it is judged.
-	isOfAnyContent bool
-}
-
-func (t *trial) isAbout(e manifest.Entry) bool {
-	return t != nil && (t.entry.Same(e) || t.isOfAnyContent && t.entry.Kind == e.Kind)
-}
-
-// ownEdits has the paths that may wait for their gateway.
-type ownEdits struct {
-	waiting pathSet
-	// listed is the last result of localEdits, which is outdated if isStale is set or the notes have another sum.
-	listed  *[]artifact.LocalEdit
+// listedEdits is the last result of localEdits, with what that was made from.
+type listedEdits struct {
+	edits   *[]artifact.LocalEdit
+	waiting int
+	version uint64
 	notes   *noteSum
-	isStale bool
 }
 
-// unitOf returns what the gateway would load an edit with. It is zero if no gateway has to judge the edit,
+// wholeOf returns what the gateway would load an edit with. It is zero if no gateway has to judge the edit,
 // because none deploys it, a person has approved it, or the gateway has made it.
-func (l *Loop) unitOf(w *work) artifact.Unit {
-	if l.cfg.UnitOf == nil {
-		return artifact.Unit{}
+func (l *Loop) wholeOf(w *work) artifact.Whole {
+	if l.cfg.WholeOf == nil {
+		return artifact.Whole{}
 	}
 
 	isImported := l.firstImport.open || l.firstImport.has(w.path) || l.view.Manifest.Len() == 0
 	isDeclared := l.rulings[w.path] != 0 || l.deployed.has(w.path) || w.isNeededAsParent()
 	if isImported || isDeclared || w.obs.fate() != artifact.Edit {
-		return artifact.Unit{}
+		return artifact.Whole{}
 	}
 
 	s := l.sides(w)
 	changesOnlyAccess := s.disk.SameContent(s.committed.Entry) && s.disk.Touches == s.committed.Entry.Touches
 	if changesOnlyAccess {
-		return artifact.Unit{}
+		return artifact.Whole{}
 	}
-	return l.cfg.UnitOf(w.path, l.view.Manifest)
+	return l.wholeAt(w.path, l.swappedFolderOf(w.path))
 }
 
 // stepOf returns the last decision about the present edit of a path. The gateways of a shared directory all have
 // the edit already, so none of them is its judge.
 func (l *Loop) stepOf(w *work) artifact.Step {
-	switch t := w.waits().trial; {
-	case l.unitOf(w).Path == "":
+	switch e := l.outbox.Edit(w.path); {
+	case l.wholeOf(w).Path == "":
 		return artifact.Send
 	case l.location.sharedAt(w.path):
 		return artifact.SendToTry
-	case t.isAbout(l.sides(w).disk):
-		return t.step
+	case e.IsAbout(l.sides(w).disk):
+		return e.Step
 	}
 	return artifact.AwaitPoll
 }
@@ -80,14 +69,14 @@ func awaitsPoll(f waitFacts) (wait, bool) { return wait{}, f.stepOf(f.w) == arti
 
 func awaitsStart(f waitFacts) (wait, bool) { return wait{}, f.stepOf(f.w) == artifact.AwaitStart }
 
-// isOnTrial reports whether the last decision about a path has made it wait for its gateway.
-func (w *work) isOnTrial() bool { return w.waits().cause == byPoll || w.waits().cause == byStart }
+func awaitsSuccessor(f waitFacts) (wait, bool) {
+	return wait{}, f.stepOf(f.w) == artifact.AwaitSuccessor
+}
 
-// hasPassedTrial reports whether an edit is on its way from its gateway's verdict to the log.
-func (w *work) hasPassedTrial() bool {
-	t := w.waits().trial
-	isSent := t != nil && t.step.Sends()
-	return isSent && !w.stuck() && !w.delayed() && !w.proposal.failed
+// isOnTrial reports whether the last decision about a path has made it wait for its gateway.
+func (w *work) isOnTrial() bool {
+	cause := w.waits().cause
+	return cause == byPoll || cause == byStart || cause == bySuccessor
 }
 
 // Polled counts the works of Unsettled that wait only for the next poll of their gateway.
@@ -102,169 +91,241 @@ func (l *Loop) Polled(mark uint32) (n int) {
 
 // noteTrial lists a path that has begun to wait for its gateway.
 func (l *Loop) noteTrial(w *work) {
-	disk, record := l.sides(w).disk, w.record()
-	if !record.trial.isAbout(disk) {
-		record.trial = &trial{since: l.now, isOfAnyContent: l.unitOf(w).IsServedAsItIs}
-	}
-	record.trial.entry = disk
+	s := l.sides(w)
+	l.outbox.Begin(w.path, outbox.Edit{
+		Entry: s.disk, Base: s.committed.Revision, Since: l.now,
+		SwappedIn: l.swappedFolderOf(w.path), IsOfAnyContent: l.wholeOf(w).IsServedAsItIs,
+	})
+}
 
-	l.ownEdits.waiting.add(w.path)
-	l.ownEdits.isStale = true
+// noteMissing lists a file from the first look that misses it, so that no new version can overtake its deletion.
+// It is called again when that is confirmed, because a node that has just started did not know the log then.
+func (l *Loop) noteMissing(w *work) {
+	e := l.outbox.Edit(w.path)
+	isListed := e.IsAbout(manifest.Entry{}) || e != nil && !e.MissingSince.IsZero()
+	if !isListed && l.wholeOf(w).Path != "" && !l.location.sharedAt(w.path) {
+		l.outbox.Miss(w.path, l.swappedFolderOf(w.path), l.now)
+	}
+}
+
+// deletionsOnTrial returns the deletions that the guard has let pass, and that wait for their gateway or a successor.
+func (l *Loop) deletionsOnTrial() []manifest.Path {
+	deleted := pathSet{}
+	for p, e := range l.outbox.Edits() {
+		if e.IsAbout(manifest.Entry{}) && l.works.byPath[p].isOnTrial() {
+			deleted.add(p)
+		}
+	}
+	return deleted.sorted()
+}
+
+// listedPaths returns the edits that need decisions. One that has passed does until it is committed, because its unit may change.
+// If only failed proposals are left, their decisions stand, so that a node without a quorum does not ask its gateway for ever.
+func (l *Loop) listedPaths() []manifest.Path {
+	var open, failed []manifest.Path
+	for p, e := range l.outbox.Edits() {
+		w, u := l.works.byPath[p], l.outbox.UnitOf(p)
+		hasBegun := !e.Since.IsZero() && e.Step != artifact.Discard
+		isDecided := e.Step.Sends() && (u == nil || !u.IsOutdated)
+
+		switch {
+		case !e.MissingSince.IsZero(), w.isOnTrial():
+			open = append(open, p)
+		case !hasBegun:
+		case w.proposal.failed && isDecided:
+			failed = append(failed, p)
+		case w.proposal.failed, !w.stuck() && !w.delayed():
+			open = append(open, p)
+		}
+	}
+
+	if len(open) == 0 {
+		return nil
+	}
+	return append(open, failed...)
 }
 
 // localEdits returns the edits that wait for their gateway, are held by it or are about to be committed, or nil.
 // The result is immutable, and stays the same pointer for as long as they do not change.
 func (l *Loop) localEdits() *[]artifact.LocalEdit {
-	own, notes := &l.ownEdits, l.noteSum()
-	for p := range own.waiting {
-		if w := l.works.byPath[p]; w == nil || !w.isOnTrial() && !w.hasPassedTrial() {
-			own.waiting.drop(p)
-			own.isStale = true
-		}
-	}
-	if !own.isStale && own.notes == notes {
-		return own.listed
+	paths, notes := l.listedPaths(), l.noteSum()
+	if was := l.lastEdits; was.version == l.outbox.Version() && was.waiting == len(paths) && was.notes == notes {
+		return was.edits
 	}
 
-	var edits []artifact.LocalEdit
-	add := func(e artifact.LocalEdit) {
-		e.Old = l.view.Manifest.Entry(e.Path)
-		if l.cfg.UnitOf != nil {
-			e.Unit = l.cfg.UnitOf(e.Path, l.view.Manifest)
-		}
-		if e.Unit.Path == "" { // the rules or the folder have changed since
-			e.Unit.Path = e.Path
-		}
-		edits = append(edits, e)
-	}
-	for _, p := range own.waiting.sorted() {
-		t := l.works.byPath[p].waits().trial
-		add(artifact.LocalEdit{Path: p, New: t.entry, Since: t.since})
-	}
+	slices.SortFunc(paths, manifest.Compare)
+	edits := lists.Map(paths, l.waitingEdit)
 	for _, p := range notes.byGuard[GuardGateway] {
-		n := notes.notes[p]
-		add(artifact.LocalEdit{Path: p, New: n.Entry, Since: time.Unix(0, n.Time), IsHeld: true, Lacks: n.Reason.LackedPart()})
+		if _, isWaiting := slices.BinarySearchFunc(paths, p, manifest.Compare); !isWaiting {
+			edits = append(edits, notes.notes[p].heldEdit(p, artifact.ByGateway))
+		}
+	}
+	for i := range edits {
+		edits[i].Old, edits[i].Whole = l.view.Manifest.Entry(edits[i].Path), l.wholeOfEdit(edits[i])
 	}
 
-	own.listed, own.notes, own.isStale = nil, notes, false
+	l.lastEdits = listedEdits{waiting: len(paths), version: l.outbox.Version(), notes: notes}
 	if len(edits) > 0 {
-		own.listed = &edits
+		l.lastEdits.edits = &edits
 	}
-	return own.listed
+	return l.lastEdits.edits
 }
 
-// tryParkedAgain takes back the verdicts of the new paths that wait behind deletions. A deletion is listed only when the guard
-// has judged it, so a quick gateway can load a new version first. Sent alone, that would meet the old one on the other nodes.
-// first is when the earliest of the listed files went. A path that came well before that replaces none of them, and keeps its verdict.
-func (l *Loop) tryParkedAgain(first time.Time) {
-	for _, p := range l.proposals.parked.sorted() {
-		w := l.works.get(p)
-		if w.hasPassedTrial() && l.unitOf(w).Path != "" && first.Sub(w.waits().trial.since) <= l.cfg.Settle {
-			w.record().trial.step = artifact.AwaitPoll
-			w.record().position = position{}
-			l.awaitsWriter(w)
-		}
+func (l *Loop) waitingEdit(p manifest.Path) artifact.LocalEdit {
+	e := l.outbox.Edit(p)
+	listed := artifact.LocalEdit{Path: p, New: e.Entry, Base: e.Base, Since: e.Since, SwappedIn: e.SwappedIn, IsAsked: e.IsAsked}
+	if !e.MissingSince.IsZero() {
+		listed.New, listed.Since, listed.IsUnsettled = manifest.Entry{}, e.MissingSince, true
 	}
+	return listed
+}
+
+func (n Note) heldEdit(p manifest.Path, keeper artifact.Keeper) artifact.LocalEdit {
+	return artifact.LocalEdit{
+		Path: p, New: n.Entry, Base: n.Base, Since: time.Unix(0, n.Time),
+		Keeper: keeper, Lacks: n.Reason.LackedPart(), HeldWith: n.Reason.Holder(),
+	}
+}
+
+// wholeOfEdit returns what the gateway loads an edit with. That is its path if the rules or its folder have changed since.
+func (l *Loop) wholeOfEdit(e artifact.LocalEdit) artifact.Whole {
+	var whole artifact.Whole
+	if l.cfg.WholeOf != nil {
+		whole = l.wholeAt(e.Path, e.SwappedIn)
+	}
+	whole.Path = cmp.Or(whole.Path, e.Path)
+	return whole
+}
+
+// wholeAt asks Config.WholeOf. A file that no gateway deploys counts as a page if it came with a swapped application.
+func (l *Loop) wholeAt(p, swappedIn manifest.Path) artifact.Whole {
+	whole := l.cfg.WholeOf(p, l.view.Manifest)
+	if whole.Path == "" && swappedIn != "" {
+		whole = l.cfg.WholeOf(swappedIn, l.view.Manifest)
+		whole.IsServedAsItIs = whole.Path != ""
+	}
+	return whole
 }
 
 // judgedByGateway carries out the decisions that are still about the disk.
-// A new path is not sent if a deletion was listed meanwhile. That causes the next round, which decides about both.
 func (l *Loop) judgedByGateway(ev Judged) {
-	lacksDeletion := l.hasDeletionBeside(ev.Decisions)
 	for _, d := range ev.Decisions {
-		mayOvertake := lacksDeletion && d.Old.Absent() && d.Step.Sends()
+		if d.IsHeld() {
+			l.releaseHeldEdit(d)
+		}
+	}
+
+	for _, p := range l.outbox.Decide(ev.Decisions, l.now) {
+		if w := l.works.get(p); w.state == waiting || w.seen() {
+			l.unqueue(w)
+			l.ready.add(p)
+		}
+		if e := l.outbox.Edit(p); e.Entry.Absent() && e.Step.Sends() {
+			l.awaitJudgement(p)
+		}
+	}
+
+	for _, d := range ev.Decisions {
 		switch {
-		case d.IsHeld:
-			l.decideHeldEdit(d)
-		case !mayOvertake:
-			l.decideWaitingEdit(d)
+		case d.Step == artifact.Adopt:
+			l.adoptDeletion(d)
+		case d.Step == artifact.Hold && !d.IsHeld():
+			l.holdWaitingEdit(d)
 		}
 	}
 }
 
-// hasDeletionBeside reports whether a deletion waits for its gateway, and is not among some decisions.
-func (l *Loop) hasDeletionBeside(decisions []artifact.Decision) bool {
-	decided := lists.SetOf(decisions, func(d artifact.Decision) manifest.Path { return d.Path })
-	for p := range l.ownEdits.waiting {
-		w := l.works.get(p)
-		if w != nil && w.isOnTrial() && w.waits().trial.entry.Absent() && !decided[p] {
-			return true
-		}
-	}
-	return false
-}
-
-func (l *Loop) decideWaitingEdit(d artifact.Decision) {
-	w := l.works.get(d.Path)
-	if w == nil || w.state != waiting || !w.isOnTrial() || !w.waits().trial.isAbout(d.New) {
+// releaseHeldEdit makes a held edit a waiting one again, if a decision sends or discards it.
+func (l *Loop) releaseHeldEdit(d artifact.Decision) {
+	n := l.notes.at(d.Path)
+	isOwnHold := n.Guard == GuardGateway || d.Keeper == artifact.ByGuard && n.IsHeldDeletion() && d.Successor != ""
+	if !isOwnHold || !n.Entry.Same(d.New) || l.works.has(d.Path) || !d.Step.Sends() && d.Step != artifact.Discard {
 		return
 	}
 
-	switch t := w.waits().trial; {
-	case d.Step == artifact.Hold:
-		// The note has the time of the edit, because a correction may have been committed before the verdict.
-		l.holdWith(w, Note{Guard: GuardGateway, Reason: reasonOf(d), Entry: t.entry, Time: t.since.UnixNano()})
-		l.forgetAsReplacement(d.Path)
-	case d.Step != t.step:
-		t.step, t.mayFailCheck = d.Step, d.MayFailCheck
-		l.ready.add(w.path)
-		if d.New.Absent() && d.Step.Sends() {
-			l.awaitJudgement(w.path)
-		}
+	if d.Step.Sends() {
+		l.forget(d.Path)
+	}
+	l.hint(d.Path)
+	l.outbox.Begin(d.Path, outbox.Edit{Entry: d.New, Base: d.Base, Since: d.Since})
+	l.works.get(d.Path).unsettledSince = 0 // each running wait includes it
+}
+
+func (l *Loop) holdWaitingEdit(d artifact.Decision) {
+	w, e := l.works.get(d.Path), l.outbox.Edit(d.Path)
+	if !e.IsAbout(d.New) || w.state != waiting && !w.seen() || !e.IsAbout(w.obs.Entry) || l.rulings[d.Path] != 0 {
+		return
+	}
+
+	reason := repair.Plain(d.Why)
+	switch {
+	case d.Lacks != "":
+		reason = repair.Reason{Cause: repair.LacksPart, Text: d.Lacks}
+	case d.HeldWith != "":
+		reason = repair.Reason{Cause: repair.HeldWith, Text: string(d.HeldWith)}
+	}
+
+	// The note has the time of the edit, because a correction may have been committed before the verdict.
+	l.holdWith(w, Note{Guard: GuardGateway, Reason: reason, Entry: e.Entry, Time: e.Since.UnixNano()})
+	if old, moved := l.deletions.moves.from[d.Path]; moved && !l.proposals.removals.has(old) {
+		l.deletions.moves.drop(old) // a directory may have taken the old name, which no later judgement would count
 	}
 }
 
-func reasonOf(hold artifact.Decision) repair.Reason {
-	if hold.Lacks != "" {
-		return repair.Reason{Cause: repair.LacksPart, Text: hold.Lacks}
+// keepWithSuccessor returns the note of a deletion that the check has refused together with a new file of its unit.
+// It must not be checked again by itself, because it would pass.
+func (l *Loop) keepWithSuccessor(p manifest.Path, n Note) Note {
+	e := l.outbox.Edit(p)
+	if n.Reason.Cause != repair.ByGuard || !e.IsAbout(manifest.Entry{}) || e.Successor == "" {
+		return n
 	}
-	return repair.Plain(hold.Why)
+
+	n.Guard, n.Reason = GuardGateway, repair.Reason{Cause: repair.HeldWith, Text: string(e.Successor)}
+	return n
 }
 
-// forgetAsReplacement has the guard judge a deletion again that it has excused because of a held file.
-// The gateway's facts have not linked the two, so the deletion must not wait for that file.
-func (l *Loop) forgetAsReplacement(held manifest.Path) {
-	delete(l.deletions.arrivals, held)
-
-	switch old, moved := l.deletions.moves.from[held]; {
-	case moved && l.proposals.removals.has(old):
-		l.takeBack(old)
-	case moved: // a directory may have taken the old name, which no later judgement would count
-		l.deletions.moves.drop(old)
+// followsSuccessor reports whether a deletion leaves with the file that replaces it, and tells the guard so. It is no loss then.
+func (l *Loop) followsSuccessor(w *work) bool {
+	e := l.outbox.Edit(w.path)
+	if !e.IsAbout(manifest.Entry{}) || !e.Step.Sends() || e.Successor == "" || !l.view.Manifest.Entry(w.path).IsLeaf() {
+		return false
 	}
+
+	next := l.outbox.Edit(e.Successor)
+	if next == nil || !next.Entry.IsLeaf() || !l.view.Manifest.Entry(e.Successor).Absent() {
+		return false
+	}
+	l.deletions.moves.add(w.path, place{e.Successor, deletions.ContentOf(next.Entry)})
+	l.unjudged.missing.drop(w.path)
+	return true
+}
+
+// adoptDeletion removes a file that another node has deleted and not committed. It is then a deletion of this disk like any other.
+func (l *Loop) adoptDeletion(d artifact.Decision) {
+	agreed, _ := l.anc.Get(d.Path)
+	isUntouched := !l.works.has(d.Path) && l.notes.at(d.Path).Guard == "" && agreed.Entry.Same(d.Old)
+	isOwnDisk := l.mayAct() && !l.root.paused && !l.readOnly.closed() && !l.location.sharedAt(d.Path)
+	if !isUntouched || !isOwnDisk || !d.Old.IsLeaf() || !l.view.Manifest.Entry(d.Path).Same(d.Old) {
+		return
+	}
+
+	l.judged[d.Path] = judgedEntry{provenance: oldfiles.Edited} // it is no sign of a restored backup
+	w := l.works.ensure(d.Path)
+	s := l.sides(w)
+	s.merged = &manifest.Entry{}
+	l.follow(w, s, repair.CopyReason{})
 }
 
 // dropTouchOfUndo keeps the committed content from counting as touched if it takes the place of an edit that was never sent.
 // The other gateways would load it again for nothing.
 func (l *Loop) dropTouchOfUndo(w *work, obs *Observation) {
 	agreed, _ := l.anc.Get(w.path)
-	edit, t := l.notes.at(w.path), w.waits().trial
-	wasEdited := edit.Guard == GuardGateway && !edit.Entry.SameContent(agreed.Entry) || t != nil && !t.entry.SameContent(agreed.Entry)
-	if wasEdited && obs.Entry.HasContent() && obs.Entry.SameContent(agreed.Entry) {
+	note, waiting := l.notes.at(w.path), l.outbox.Edit(w.path)
+	wasHeld := note.Guard == GuardGateway && !note.Entry.SameContent(agreed.Entry)
+	hasWaited := waiting != nil && !waiting.Since.IsZero() && !waiting.Entry.SameContent(agreed.Entry)
+	if (wasHeld || hasWaited) && obs.Entry.HasContent() && obs.Entry.SameContent(agreed.Entry) {
 		obs.Entry.Touches = agreed.Entry.Touches
 	}
-}
-
-func (l *Loop) decideHeldEdit(d artifact.Decision) {
-	n := l.notes.at(d.Path)
-	if n.Guard != GuardGateway || !n.Entry.Same(d.New) || l.works.has(d.Path) {
-		return
-	}
-
-	switch d.Step {
-	case artifact.Send, artifact.SendToTry:
-		l.forget(d.Path)
-	case artifact.Discard:
-	default:
-		return
-	}
-
-	l.hint(d.Path)
-	w := l.works.get(d.Path)
-	w.record().trial = &trial{entry: d.New, since: d.Since, step: d.Step}
-	l.ownEdits.waiting.add(d.Path)
-	l.ownEdits.isStale = true
-	w.unsettledSince = 0 // each running wait includes it
 }
 
 // IsRefusal reports whether a guard holds an edit because the check or the gateway has found a fault in it.
@@ -285,8 +346,8 @@ func (f *pathFacts) stillFailsCheck() bool {
 // A new revision of a refused path is such a declaration, even with the earlier content.
 func (l *Loop) givesWay(w *work, f *pathFacts) bool {
 	isCorrected := f.isStillRefused() && f.note.Base != f.committed.Revision
-	t := w.waits().trial
-	return f.ruling == 0 && (isCorrected || t.isAbout(f.disk) && t.step == artifact.Discard)
+	e := l.outbox.Edit(w.path)
+	return f.ruling == 0 && (isCorrected || e.IsAbout(f.disk) && e.Step == artifact.Discard)
 }
 
 // whyGivenUp returns the reason of such a copy. An edit that still waits gives way only to a command on its own node.
@@ -308,17 +369,17 @@ func removedNote(f pathFacts) Note {
 
 // bringBackEdit places an edit again over which the gateway has written its memory, and reports whether it does.
 func (l *Loop) bringBackEdit(w *work, f *pathFacts) bool {
-	if !w.hasOverwrittenTrial(w.obs) || !f.committed.Entry.Same(f.ancestor.Entry) || f.ruling != 0 {
+	if !l.hasOverwrittenTrial(w, w.obs) || !f.committed.Entry.Same(f.ancestor.Entry) || f.ruling != 0 {
 		return false
 	}
 
-	f.merged = new(w.waits().trial.entry)
+	f.merged = new(l.outbox.Edit(w.path).Entry)
 	l.follow(w, f.sides, repair.SavedFromMemory.Reason())
 	return true
 }
 
 // hasOverwrittenTrial reports whether a look shows the gateway's own version in the place of an edit that waits for it.
-func (w *work) hasOverwrittenTrial(obs *Observation) bool {
-	t := w.waits().trial
-	return t != nil && t.entry.Kind == manifest.File && obs.fate() == artifact.Outdated && !obs.Entry.SameContent(t.entry)
+func (l *Loop) hasOverwrittenTrial(w *work, obs *Observation) bool {
+	e := l.outbox.Edit(w.path)
+	return e != nil && e.Entry.Kind == manifest.File && obs.fate() == artifact.Outdated && !obs.Entry.SameContent(e.Entry)
 }

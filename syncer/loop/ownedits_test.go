@@ -14,11 +14,11 @@ import (
 // besideGateway returns an author whose gateway judges the CARs. It has edited the first of two.
 func besideGateway() (author, manifest.Path) {
 	a := newAuthor("wso2", 2)
-	a.loop.cfg.UnitOf = func(p manifest.Path, _ *manifest.Manifest) artifact.Unit {
+	a.loop.cfg.WholeOf = func(p manifest.Path, _ *manifest.Manifest) artifact.Whole {
 		if !strings.HasSuffix(string(p), ".car") {
-			return artifact.Unit{}
+			return artifact.Whole{}
 		}
-		return artifact.Unit{Path: p}
+		return artifact.Whole{Path: p}
 	}
 
 	a.edit(carOf(0, 0), "edited")
@@ -154,13 +154,13 @@ func (a author) replaceByFile(dir manifest.Path, below ...manifest.Path) {
 	a.run(Hinted{Paths: append(below, dir), Witnessed: true})
 }
 
-func judgesEachPath(p manifest.Path, _ *manifest.Manifest) artifact.Unit {
-	return artifact.Unit{Path: p}
+func judgesEachPath(p manifest.Path, _ *manifest.Manifest) artifact.Whole {
+	return artifact.Whole{Path: p}
 }
 
 func TestAFileThatReplacesANewFolderWaitsForItsGateway(t *testing.T) {
 	a := newAuthor("plain", 1)
-	a.loop.cfg.UnitOf = judgesEachPath
+	a.loop.cfg.WholeOf = judgesEachPath
 	a.write("new/a.xml")
 	a.run(Listing{Dirs: []manifest.Path{"new"}})
 	a.answers("new/a.xml", artifact.Send) // the folder is needed now, and is not listed yet
@@ -175,7 +175,7 @@ func TestAFileThatReplacesANewFolderWaitsForItsGateway(t *testing.T) {
 
 func TestAChangeBelowARefusedFileBringsItsFolderBack(t *testing.T) {
 	a := newAuthor("plain", 0)
-	a.loop.cfg.UnitOf = judgesEachPath
+	a.loop.cfg.WholeOf = judgesEachPath
 	a.replaceByFile("carbonapps")
 	a.answers("carbonapps", artifact.Hold)
 
@@ -277,7 +277,7 @@ func TestAFileThatBecameAFolderIsLostIfItsNewNameIsRefused(t *testing.T) {
 		a.replaceByFile(old)
 		a.pass(time.Hour)
 
-		a.loop.cfg.UnitOf = judgesEachPath
+		a.loop.cfg.WholeOf = judgesEachPath
 		a.missing.add(old)
 		a.write(old)
 		a.write(moved)
@@ -307,7 +307,7 @@ func (a author) sendAll() {
 func TestLaterDeletionsDoNotStarveANewFile(t *testing.T) {
 	const apps = 80
 	a := newAuthor("wso2", apps)
-	a.loop.cfg.UnitOf, a.loop.cfg.MaxDelete = judgesEachPath, manifest.DeleteLimit{Count: apps}
+	a.loop.cfg.WholeOf, a.loop.cfg.MaxDelete = judgesEachPath, manifest.DeleteLimit{Count: apps}
 	fresh := manifest.Path("carbonapps/fresh_1.0.0.car")
 	a.write(fresh)
 

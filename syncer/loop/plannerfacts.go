@@ -1,6 +1,8 @@
 package loop
 
 import (
+	"slices"
+
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
@@ -60,14 +62,37 @@ func (v NotesVersion) HoldsRemoval(p manifest.Path) bool {
 	return note.Entry.Absent() && (note.Guard.IsRefusal() || v.Undoes(p))
 }
 
-// HeldByCheck returns the edits that the check holds.
-func (v NotesVersion) HeldByCheck() []manifest.Change {
+// WithHeld returns some listed edits with those that may share their units: what the check holds,
+// and beside new content also the files of a mass deletion. wholeOf is Config.WholeOf.
+func (v NotesVersion) WithHeld(
+	listed []artifact.LocalEdit, committed *manifest.Manifest, wholeOf func(manifest.Path, *manifest.Manifest) artifact.Whole,
+) []artifact.LocalEdit {
 	if v.sum == nil {
-		return nil
+		return listed
 	}
-	return lists.Map(v.sum.byGuard[GuardCheck], func(p manifest.Path) manifest.Change {
-		return manifest.Change{Path: p, New: v.sum.notes[p].Entry}
-	})
+
+	all, isListed := slices.Clip(listed), lists.SetOf(listed, func(e artifact.LocalEdit) manifest.Path { return e.Path })
+	add := func(p manifest.Path, keeper artifact.Keeper) {
+		e := v.sum.notes[p].heldEdit(p, keeper)
+		e.Old, e.Whole = committed.Entry(p), wholeOf(p, committed)
+		isOfWhole := e.Whole.Path == p || e.Whole.Path != "" && keeper == artifact.ByCheck
+		if isOfWhole && !isListed[p] {
+			all = append(all, e)
+		}
+	}
+
+	for _, p := range v.sum.byGuard[GuardCheck] {
+		add(p, artifact.ByCheck)
+	}
+	if !slices.ContainsFunc(listed, func(e artifact.LocalEdit) bool { return e.New.HasContent() && !e.IsHeld() }) {
+		return all
+	}
+	for _, p := range v.sum.byGuard[GuardMassDelete] {
+		if n := v.sum.notes[p]; n.Entry.Absent() && !n.leftByRestore() && committed.Entry(p).IsLeaf() {
+			add(p, artifact.ByGuard)
+		}
+	}
+	return all
 }
 
 // Outlook returns the present one.

@@ -16,9 +16,10 @@ type replacedFolders struct {
 	until time.Time // their batch waits no longer for paths that are not queued
 }
 
-// findReplacedFolder returns the record of a moved directory, or nil if it replaces none that this node had.
+// findReplacedFolder returns the record of a directory that has just appeared, or nil if it replaces none that this node had.
 func (l *Loop) findReplacedFolder(dir manifest.Path) *foundFolder {
-	if !l.anc.hasDir(dir) || !l.view.Manifest.Entry(dir).IsDir() || l.isNeverFound(dir) {
+	mayBeCommitted := l.view.Tree == "" || l.view.Manifest.Entry(dir).IsDir() // the first scan may end before the log is read
+	if !l.anc.hasDir(dir) || !mayBeCommitted || l.isNeverFound(dir) {
 		return nil
 	}
 	if f := atOrAbove(l.found.byTop, dir); f != nil {
@@ -28,6 +29,17 @@ func (l *Loop) findReplacedFolder(dir manifest.Path) *foundFolder {
 	f := l.found.add(dir, l.now)
 	f.isReplaced = true
 	return f
+}
+
+// swappedFolderOf returns the replaced folder with which a path has come or gone, or "".
+func (l *Loop) swappedFolderOf(p manifest.Path) manifest.Path {
+	if folder := atOrAbove(l.found.byTop, p); folder != nil && folder.isReplaced {
+		return folder.top
+	}
+	if e := l.outbox.Edit(p); e != nil {
+		return e.SwappedIn
+	}
+	return ""
 }
 
 // isInReplacedFolder keeps a deletion back until the files that replace the folder are read.
@@ -79,5 +91,5 @@ func (bb *batchBuilder) replacedFolders() {
 
 	bounds := l.cfg
 	bounds.BatchChanges, bounds.BatchBytes, bounds.BatchContent = l.cfg.FolderChanges, maxFolderBytes, math.MaxInt64
-	bb.complete(b, bounds, bounds)
+	bb.complete(b, bounds)
 }

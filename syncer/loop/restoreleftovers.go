@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/outbox"
 	"github.com/gatesync/gatesync/syncer/repair"
 )
 
@@ -66,5 +67,6 @@ func (l *Loop) refusalReason(w *work, reason repair.Reason) repair.Reason {
 // Affected lists the paths of Notes on which a decision would have an effect, in path order.
 func (s Status) Affected(r Ruling, committed *manifest.Manifest) []manifest.Path {
 	l := Loop{cfg: Config{Edits: s.Edits}, view: manifest.View{Manifest: committed}, notes: newNoteMap(s.Notes)}
+	l.outbox = outbox.New()
 	return l.ruledPaths(r)
 }

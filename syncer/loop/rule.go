@@ -24,11 +24,11 @@ func (l *Loop) rule(ev Ruling) {
 	if ev.Verb == Restore && len(ruled) > 0 && !ev.OnlyDeletions {
 		l.holdRest()
 	}
-	if ev.Verb == Approve && len(ruled) > 1 { // one approval makes one revision
-		l.drafts.gatherBy = l.now.Add(l.cfg.Settle)
-	}
 	if ev.Verb != Restore {
 		l.firstImport.resume()
+	}
+	if ev.Verb == Approve { // one approval makes one revision
+		l.declare(ruled)
 	}
 	if ev.Verb == Retry {
 		for w := range l.works.each {
@@ -80,6 +80,11 @@ func (l *Loop) ruledPaths(ev Ruling) []manifest.Path {
 	scope := setOf(ev.Paths)
 	for p := range l.drafts.open {
 		if ev.Verb == Restore && named(scope, p) {
+			out.add(p)
+		}
+	}
+	for _, p := range l.deletionsOnTrial() {
+		if ev.Verb != Retry && len(scope) > 0 && named(scope, p) {
 			out.add(p)
 		}
 	}

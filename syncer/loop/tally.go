@@ -65,7 +65,7 @@ func (w *work) count() count {
 		awaited: !stuck || w.proposal.failed, unsent: w.proposal.failed,
 		busy:    (stuck || w.trouble.rechecks > 0 || w.trouble.awaits != awaitsNobody) && w.trouble.why != "",
 		failing: w.trouble.failing != "", delayed: w.delayed(), unstored: w.trouble.readFault == cannotStore,
-		polled: !stuck && w.state == waiting && w.waits().cause == byPoll,
+		polled: !stuck && w.state == waiting && w.isOnTrial() && !w.delayed(),
 	}
 	switch {
 	case w.state == lookDue, w.state == looking, w.seen():
@@ -184,6 +184,9 @@ func (l *Loop) Miscounted() (wrong string) {
 	if wrong == "" && (t.activities != sum.activities || t.due != sum.due || t.again != sum.again || t.stuck != sum.stuck ||
 		t.unstored != sum.unstored || !maps.Equal(t.pending, sum.pending) || !maps.Equal(t.awaited, sum.awaited)) {
 		wrong = fmt.Sprintf("the tally is %+v and should be %+v", t, sum)
+	}
+	if err := l.outbox.Check(func(p manifest.Path) bool { return l.works.byPath[p] != nil }); err != nil {
+		wrong = err.Error()
 	}
 	if kept := l.noteSum(); len(l.notes.byPath)+len(kept.notes)+len(kept.localLinks)+len(kept.retiring) == 0 {
 		return wrong

@@ -59,6 +59,16 @@ func (l *Loop) judgeAgain() {
 	}
 }
 
+// judgeWaitingAgain adds the deletions that wait for their gateway or a successor to the series. So a slow accident is held whole.
+func (l *Loop) judgeWaitingAgain() {
+	for _, p := range l.deletionsOnTrial() {
+		if w := l.works.get(p); w.state == waiting && l.outbox.Edit(p).Successor == "" {
+			l.enter(w, known)
+			l.deletions.addAgain(p, l.now)
+		}
+	}
+}
+
 // takeBack makes a judged deletion a candidate again.
 func (l *Loop) takeBack(p manifest.Path) {
 	if l.rulings[p] != Approve {

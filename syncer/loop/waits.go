@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/outbox"
 )
 
 // wait says why a local change is not proposed yet. The zero value means that it may go on.
@@ -28,6 +29,8 @@ const (
 		"until that version is released, and all their gateways delete earlier versions themselves"
 	byWriter    cause = "the program that writes it may not have finished"
 	byPoll      cause = "the gateway on this node has to load it before the other nodes get it"
+	bySuccessor cause = "the next version of a deleted file may follow, so the other nodes keep that for a minute; " +
+		"`gatesync wait` on that node sends the deletion at once"
 	byNewFolder cause = "its folder is new, and becomes one change when it is complete"
 	byStart     cause = "the gateway on this node does not serve, and has to load it before the other nodes get it; " +
 		"after three minutes, or with `gatesync wait` on that node, another gateway tries it instead"
@@ -61,9 +64,10 @@ const (
 type waitFacts struct {
 	*Loop
 	w        *work
-	position position // beforeQueue
-	inBatch  pathSet  // beforeOwnBatch: the paths that the batch has so far
-	ledTo    pathSet  // beforeOwnBatch: see batchBuilder
+	position position     // beforeQueue
+	inBatch  pathSet      // beforeOwnBatch: the paths that the batch has so far
+	ledTo    pathSet      // beforeOwnBatch: see batchBuilder
+	unit     *outbox.Unit // likewise
 }
 
 // firstWait returns the wait of the first reason of a stage that applies. A reason changes nothing.
@@ -81,6 +85,7 @@ func firstWait(stage waitStage, f waitFacts) wait {
 		{afterJudgement, isUnfinished, byWriter},
 		{afterJudgement, awaitsPoll, byPoll},
 		{afterJudgement, awaitsStart, byStart},
+		{afterJudgement, awaitsSuccessor, bySuccessor},
 		{withoutDirectory, lacksDirectory, "its directory is not committed yet"},
 
 		{beforeQueue, isInFoundFolder, byNewFolder},
@@ -93,11 +98,12 @@ func firstWait(stage waitStage, f waitFacts) wait {
 		{beforeAnyBatch, folderIsFound, "a folder has just appeared, and may belong to the same change"},
 		{beforeAnyBatch, editIsUnread, "other files of the same edit are still being read"},
 
+		{beforeOwnBatch, lacksUnit, "it is committed together with the other files of its change"},
+		{beforeOwnBatch, missesDeletion, "a file has just disappeared, and may belong to the same change"},
 		{beforeOwnBatch, leadsToUnproposed, "it is a link, and its target must be complete first"},
 		{beforeOwnBatch, isInReplacedFolder, byNewFolder},
 		{beforeOwnBatch, isLinkTarget, "its deletion follows the change of the link that leads to it"},
 		{beforeOwnBatch, lacksNewName, "its deletion goes with the file that replaces it"},
-		{beforeOwnBatch, lacksPartsOfSave, "the parts of a save are committed together"},
 	}
 	for i := range reasons {
 		if r := &reasons[i]; r.stage == stage {
@@ -112,13 +118,11 @@ func firstWait(stage waitStage, f waitFacts) wait {
 
 // waitRecord is what a work remembers of its waits. Most works have none.
 type waitRecord struct {
-	wait               // it outlasts a look, and ends with the next decision
-	position position  // of a new path that was parked; a file keeps it when it is written again
-	gathered time.Time // when its save was found whole
+	wait                // it outlasts a look, and ends with the next decision
+	position   position // of a new path that was parked; a file keeps it when it is written again
+	isGathered bool     // its save was found whole
 
 	alone *manifest.Entry // the last proposal that was answered with ErrAlone; counts while proposal.failed is set
-
-	trial *trial // see ownedits.go
 
 	foundAtJoin bool // the join has decided to replace the file, which a later look must not take for an edit
 }

@@ -44,7 +44,7 @@ func TestEachWaitIsExplainedUntilItEnds(t *testing.T) {
 			a.judge(artifact.WholeSave, []manifest.Path{edited, next})
 			a.verdicts[next].HasRival = true
 			edit(a)
-		}, edited, `committed together; it waits for "` + string(next)},
+		}, edited, `other files of its change; it waits for "` + string(next)},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

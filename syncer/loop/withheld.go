@@ -1,12 +1,9 @@
 package loop
 
 import (
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/deletions"
 	"github.com/gatesync/gatesync/syncer/repair"
@@ -32,52 +29,6 @@ func (l *Loop) withheld(ev Withheld) {
 		}
 		return held
 	})
-}
-
-// malformedIn returns Propose.Malformed. That has the units with an edit that may fail the check, and the new directories
-// that only these need. A malformed edit waits for no poll, so it shares a batch with the others by mere chance.
-func (l *Loop) malformedIn(changes []manifest.Change) map[manifest.Path]bool {
-	units := map[manifest.Path]*artifact.Unit{}
-	for _, c := range changes {
-		w := l.works.get(c.Path)
-		if t := w.waits().trial; !t.isAbout(c.New) || !t.mayFailCheck {
-			continue
-		}
-		if unit := l.unitOf(w); unit.Path != "" { // it is zero after an approval
-			units[unit.Path] = &unit
-		}
-	}
-	if len(units) == 0 {
-		return nil
-	}
-
-	malformed := map[manifest.Path]bool{}
-	for _, c := range changes {
-		if atOrAbove(units, c.Path) != nil {
-			malformed[c.Path] = true
-		}
-	}
-
-	isAboveUnit := directoriesAbove(slices.Collect(maps.Keys(units)))
-	isNeeded := directoriesAbove(lists.Collect(changes, func(c manifest.Change) (manifest.Path, bool) {
-		return c.Path, !malformed[c.Path] && !isAboveUnit[c.Path]
-	}))
-	for _, c := range changes {
-		if isAboveUnit[c.Path] && !isNeeded[c.Path] {
-			malformed[c.Path] = true
-		}
-	}
-	return malformed
-}
-
-func directoriesAbove(paths []manifest.Path) map[manifest.Path]bool {
-	above := map[manifest.Path]bool{}
-	for _, p := range paths {
-		for dir := p.Dir(); dir != ""; dir = dir.Dir() {
-			above[dir] = true
-		}
-	}
-	return above
 }
 
 // ToWithhold returns a note for each of some changes that must not be committed although the check passes them:
@@ -131,6 +82,7 @@ func (l *Loop) ToWithholdWith(
 
 // refusedReplacements maps removed files to the refused new files that replace them and are not among the changes.
 // A file with other content counts only within the guard's window, so that a forgotten one delays no removal.
+// It leaves out the edits that their gateway has judged, because those have their units.
 func (l *Loop) refusedReplacements(changes []manifest.Change) map[manifest.Path]manifest.Path {
 	refused := l.noteSum().byGuard[GuardCheck]
 	if len(refused) == 0 {
@@ -149,7 +101,9 @@ func (l *Loop) refusedReplacements(changes []manifest.Change) map[manifest.Path]
 	passing := pathSet{}
 	for _, c := range changes {
 		passing.add(c.Path)
-		add(c.Path, c.New)
+		if !l.outbox.Edit(c.Path).IsAbout(c.New) {
+			add(c.Path, c.New)
+		}
 	}
 	newestFirst := func(a, b manifest.Path) int { return l.heldSince(b).Compare(l.heldSince(a)) }
 	for _, p := range slices.SortedStableFunc(slices.Values(refused), newestFirst) {

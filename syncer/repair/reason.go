@@ -27,6 +27,7 @@ const (
 	RetiresService              // the deletion is within the limit of the guard, but takes from all gateways what they serve
 	WithRetirement              // the deletion is held together with one of RetiresService; it is shown, and never stored
 	LacksPart                   // the edit names a part that the other gateways lack, or drops one that they use; Text is its name
+	HeldWith                    // another edit of the same unit is held; Text is its path
 )
 
 // stillNamed is the label of a removal that is held for StillNamed.
@@ -61,6 +62,14 @@ func (r Reason) LackedPart() string {
 		return ""
 	}
 	return r.Text
+}
+
+// Holder returns the path of the edit with which this one is held, or "".
+func (r Reason) Holder() manifest.Path {
+	if r.Cause != HeldWith {
+		return ""
+	}
+	return manifest.Path(r.Text)
 }
 
 // EmptiedFolder returns the reason of deletions that leave a deployment folder without any artifact.

@@ -20,6 +20,7 @@ var causePrefixes = [...]string{
 	ToOtherTree: "it is a link into another tree: ", RetiresService: "this would retire services on all gateways: ",
 	WithRetirement: "it is held with other deletions, which would retire services on all gateways: ", StillNamed: stillNamed + ": ",
 	LacksPart: "with it alone, the other gateways would lack a part that is in use: ",
+	HeldWith:  "it is one change with a file that stays on this node: ",
 }
 
 // These are parts of the texts of RetiresService.

@@ -21,7 +21,7 @@ var layers = [][]string{
 	{"blob", "checkout", "internal/kinds", "internal/store", "transport"},
 	{"syncer/deletions", "syncer/openfile", "syncer/product"},
 	{"history"},
-	{"internal/rollout"},
+	{"internal/rollout", "syncer/outbox"},
 	{"raftstore/machine", "syncer/loop", "syncer/lostedit"},
 	{"internal/rollout/planner", "node/local", "raftstore", "syncer/worktree"},
 	{"backup", "internal/report/why", "internal/rollout/ready", "syncer"},

@@ -13,7 +13,7 @@ import (
 // result.
 var pure = []string{
 	"raftstore/machine", "syncer/loop", "internal/rollout/planner", "internal/rollout/handover", "internal/rollout/serving",
-	"internal/rollout/home",
+	"internal/rollout/home", "internal/kinds/unit", "syncer/outbox",
 	"internal/api/proof",
 	"syncer/operation", "syncer/oldfiles", "config/setting",
 }

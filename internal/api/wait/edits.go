@@ -38,7 +38,7 @@ func (w *waiter) awaitOwnVerdicts(ctx context.Context, t *trees.Tree, settle fun
 
 // FlushJudged is awaitOwnVerdicts for the wait of another node, which leaves the edits of a stopped gateway alone.
 func FlushJudged(ctx context.Context, t *trees.Tree, paths []manifest.Path, discardsHeld bool) error {
-	moved, err := t.Release.AwaitDueVerdicts(ctx, covering(paths, time.Time{}))
+	moved, err := t.Release.AwaitDueVerdicts(ctx, covering(paths, time.Time{}), len(paths) > 0 && !discardsHeld)
 	if err != nil {
 		return err
 	}
@@ -111,6 +111,8 @@ func unsentItem(e artifact.Unsent) artifact.Item {
 	switch {
 	case e.IsHeld:
 		why = "an edit of it is held on this node"
+	case e.AwaitsSuccessor:
+		why = "its deletion waits on this node for the next version, for a minute or until `gatesync wait` there"
 	case e.AwaitsStart:
 		why = "an edit of it waits on this node until the gateway has started and loaded it"
 	}

@@ -52,6 +52,8 @@ type Item struct {
 	Blameless bool `json:"-"`
 	// AwaitsDeletion is set in the second of those cases.
 	AwaitsDeletion bool `json:"-"`
+	// Clashes is set for a refusal because another file has one of its names. That may belong to any application.
+	Clashes bool `json:"-"`
 	// AwaitsReload is set if the gateway runs earlier code, and loads the present one only when a person asks for that.
 	AwaitsReload bool `json:"-"`
 	// IsRetried is set for a refusal of an earlier attempt, while the gateway is about to try the file again.
@@ -183,6 +185,8 @@ type Summary struct {
 	SplitSave string `json:"split_save,omitempty"`
 	// Unsent has the hand edits that wait on this node for its gateway, or that are held because of it.
 	Unsent []Unsent `json:"unsent,omitempty"`
+	// Halves has those of them, and of the edits that the check holds, whose other half may be on another node.
+	Halves []Half `json:"-"`
 	// WrittenBack has the digests of what the gateway has written over refused files, for the other nodes of a shared directory.
 	WrittenBack []string `json:"-"`
 	// Rereads has this node's recent changes of tenants' user stores, the newest first.
@@ -252,6 +256,7 @@ func (s Summary) Brief() Summary {
 	s.Outages = s.Outages[:min(len(s.Outages), MaxLacks)]
 	s.Successors = s.Successors[:min(len(s.Successors), MaxLacks)]
 	s.Unsent = s.Unsent[:min(len(s.Unsent), MaxLacks)]
+	s.Halves = s.Halves[:min(len(s.Halves), MaxLacks)]
 	s.TellsLacks = true
 	if len(s.FirstAwaited) > MaxLacks {
 		s.FirstAwaited, s.Placed = s.FirstAwaited[:MaxLacks], 0

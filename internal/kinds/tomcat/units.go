@@ -11,21 +11,21 @@ import (
 
 var _ artifact.Deployer = (*follower)(nil)
 
-// UnitOf implements artifact.Deployer. A new file in a running application is an upload unless it is code,
+// WholeOf implements artifact.Deployer. A new file in a running application is an upload unless it is code,
 // and no page can depend on it yet. A new folder is one application with all its files.
-func (f *follower) UnitOf(p manifest.Path, committed *manifest.Manifest) artifact.Unit {
+func (f *follower) WholeOf(p manifest.Path, committed *manifest.Manifest) artifact.Whole {
 	dir, below := splitFolder(p)
 	isNewFolder, isNew := !committed.Entry(dir).IsDir(), committed.Entry(p).Absent()
-	unit := artifact.Unit{Path: dir, Application: applicationOf(dir)}
+	whole := artifact.Whole{Path: dir, Application: applicationOf(dir)}
 
 	switch {
 	case isWAR(p), isNewFolder, below == "", isCode(below, isNew):
-		return unit
+		return whole
 	case isNew:
-		return artifact.Unit{}
+		return artifact.Whole{}
 	}
-	unit.IsServedAsItIs = true
-	return unit
+	whole.IsServedAsItIs = true
+	return whole
 }
 
 // isCode reports whether an application loads a path of its folder when it starts.

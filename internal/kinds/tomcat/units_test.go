@@ -14,9 +14,9 @@ func TestWhichEditsWaitForTomcat(t *testing.T) {
 		committed.Set(p, manifest.Node{Entry: manifest.Entry{Kind: manifest.File}})
 	}
 
-	code := artifact.Unit{Path: "shop", Application: "/shop/"}
-	page := artifact.Unit{Path: "shop", Application: "/shop/", IsServedAsItIs: true}
-	for p, want := range map[manifest.Path]artifact.Unit{
+	code := artifact.Whole{Path: "shop", Application: "/shop/"}
+	page := artifact.Whole{Path: "shop", Application: "/shop/", IsServedAsItIs: true}
+	for p, want := range map[manifest.Path]artifact.Whole{
 		"shop##2.war":                    {Path: "shop##2.war", Application: "/shop/"},
 		"ROOT.war":                       {Path: "ROOT.war", Application: "/"},
 		"new/index.jsp":                  {Path: "new", Application: "/new/"},
@@ -28,7 +28,7 @@ func TestWhichEditsWaitForTomcat(t *testing.T) {
 		"shop/uploads/photo.png":         {},
 		"shop/WEB-INF/uploads/order.xml": {},
 	} {
-		if got := new(follower).UnitOf(p, committed); got != want {
+		if got := new(follower).WholeOf(p, committed); got != want {
 			t.Errorf("%s: got %+v, want %+v", p, got, want)
 		}
 	}

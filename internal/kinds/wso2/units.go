@@ -7,10 +7,10 @@ import (
 
 var _ artifact.Deployer = (*follower)(nil)
 
-// UnitOf implements artifact.Deployer. The log tells about each artifact by itself.
-func (f *follower) UnitOf(p manifest.Path, _ *manifest.Manifest) artifact.Unit {
+// WholeOf implements artifact.Deployer. The log tells about each artifact by itself.
+func (f *follower) WholeOf(p manifest.Path, _ *manifest.Manifest) artifact.Whole {
 	if f.layout.KindOf(p) == "" {
-		return artifact.Unit{}
+		return artifact.Whole{}
 	}
-	return artifact.Unit{Path: p}
+	return artifact.Whole{Path: p}
 }

@@ -33,6 +33,10 @@ func unsentEdits(node string, edits []artifact.Unsent) []Finding {
 		Code: EditAwaitsGateway, Severity: Note, Title: fmt.Sprintf("an edit of %q waits for the gateway of %s", first.Path, node),
 		Detail: "The other nodes get it when that gateway has loaded it.",
 	}
+	if first.AwaitsSuccessor {
+		f.Title = fmt.Sprintf("the deletion of %q waits on %s for a next version", first.Path, node)
+		f.Detail = "The other nodes get it after a minute, or with `gatesync wait` on that node."
+	}
 	if len(waiting) > 1 {
 		f.Title += ", with " + text.Plural(len(waiting)-1, "other path")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
+	"github.com/gatesync/gatesync/internal/kinds/unit"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -22,22 +23,34 @@ func file(content string) manifest.Entry {
 
 // edit returns an edit of a file that is its own unit. Empty content stands for a missing file.
 func edit(p manifest.Path, old, content string, age time.Duration) Edit {
-	return Edit{LocalEdit: artifact.LocalEdit{Path: p, Unit: artifact.Unit{Path: p}, Old: file(old), New: file(content), Since: now.Add(-age)}}
+	local := artifact.LocalEdit{Path: p, Whole: artifact.Whole{Path: p}, Old: file(old), New: file(content), Since: now.Add(-age)}
+	return Edit{LocalEdit: local}
 }
 
 func held(e Edit) Edit {
-	e.IsHeld = true
+	e.Keeper = artifact.ByGateway
 	return e
 }
 
-func inUnit(e Edit, unit artifact.Unit) Edit {
-	e.Unit = unit
+func inWhole(e Edit, whole artifact.Whole) Edit {
+	e.Whole = whole
 	return e
 }
 
-func replacedBy(e Edit, successors ...manifest.Path) Edit {
-	e.Successors = successors
+// ofService gives each version of an edit a claim.
+func ofService(e Edit, service unit.Claim) Edit {
+	if !e.Old.Absent() {
+		e.Had = []unit.Claim{service}
+	}
+	if !e.New.Absent() {
+		e.Has = []unit.Claim{service}
+	}
 	return e
+}
+
+func heldWith(e Edit, holder manifest.Path) Edit {
+	e.HeldWith = holder
+	return held(e)
 }
 
 // said returns a report. running has paths, each followed by its content.
@@ -72,7 +85,7 @@ func steps(s ...artifact.Step) []artifact.Step { return s }
 func check(t *testing.T, cases map[string]decideCase) {
 	t.Helper()
 	for name, c := range cases {
-		got := lists.Map(Decide(c.facts), func(d artifact.Decision) artifact.Step { return d.Step })
+		got := lists.Map(Decide(c.facts).Decisions, func(d artifact.Decision) artifact.Step { return d.Step })
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got the steps %v, want %v", name, got, c.want)
 		}
@@ -122,10 +135,10 @@ func TestAStoppedGatewayStaysTheJudgeForAWhile(t *testing.T) {
 func TestOnlyTheFilesOfOneChangeShareItsFate(t *testing.T) {
 	orders, billing := edit("orders.car", "1", "2", 9*time.Second), edit("billing.car", "1", "2", 9*time.Second)
 	laterBilling := edit("billing.car", "1", "2", time.Second)
-	old, next := replacedBy(edit("a-1.car", "1", "", time.Second), "a-2.car"), edit("a-2.car", "", "2", 9*time.Second)
-	class := inUnit(edit("shop/WEB-INF/classes/A.class", "1", "2", 5*time.Second), artifact.Unit{Path: "shop"})
-	page := inUnit(edit("shop/index.jsp", "1", "2", 5*time.Second), artifact.Unit{Path: "shop", IsServedAsItIs: true})
-	laterPage := inUnit(edit("shop/index.jsp", "1", "2", time.Second), page.Unit)
+	old, next := edit("a-1.car", "1", "", time.Second), edit("a-2.car", "", "2", 9*time.Second)
+	class := inWhole(edit("shop/WEB-INF/classes/A.class", "1", "2", 5*time.Second), artifact.Whole{Path: "shop"})
+	page := inWhole(edit("shop/index.jsp", "1", "2", 5*time.Second), artifact.Whole{Path: "shop", IsServedAsItIs: true})
+	laterPage := inWhole(edit("shop/index.jsp", "1", "2", time.Second), page.Whole)
 
 	ordersAre := func(state artifact.State) artifact.Report { return said(item("orders.car", state), "billing.car", "2") }
 	pending := ordersAre(artifact.Pending)
@@ -167,6 +180,7 @@ func TestAHeldEditGoesOnlyWhenItsGatewayRunsIt(t *testing.T) {
 	besideRival := said([]artifact.Item{{Path: "a.car", State: artifact.Refused, Blameless: true, AwaitsDeletion: true}})
 	unblocked := held(edit("a.car", "", "2", time.Minute))
 	unblocked.IsRepair = true
+	successor := ofService(edit("b.car", "", "3", time.Second), "a")
 	superseded := update
 	superseded.IsSuperseded = true
 	refused := said(item("a.car", artifact.Refused))
@@ -181,7 +195,7 @@ func TestAHeldEditGoesOnlyWhenItsGatewayRunsIt(t *testing.T) {
 		"its rival is deleted":     {serving(besideRival, unblocked), steps(artifact.Send)},
 		"it is faulty by itself":   {serving(refused, unblocked), steps(artifact.Hold)},
 		"a bare deletion":          {serving(said(nil), removal), steps(artifact.Hold)},
-		"its successor runs":       {serving(said(nil, "b.car", "3"), replacedBy(removal, "b.car")), steps(artifact.Send)},
+		"its successor runs":       {serving(said(nil, "b.car", "3"), ofService(removal, "a"), successor), steps(artifact.Send, artifact.Send)},
 	})
 }
 
@@ -203,7 +217,7 @@ func TestHealthStopsOnlyAnEditThatTheGatewayHasLoaded(t *testing.T) {
 func TestNewCodeWaitsForItsReload(t *testing.T) {
 	stale := said([]artifact.Item{{Path: "shop/WEB-INF/web.xml", State: artifact.Unconfirmed, AwaitsReload: true}})
 	library := func(age time.Duration, isAsked bool) Facts {
-		e := inUnit(edit("shop/WEB-INF/lib/a.jar", "1", "2", age), artifact.Unit{Path: "shop"})
+		e := inWhole(edit("shop/WEB-INF/lib/a.jar", "1", "2", age), artifact.Whole{Path: "shop"})
 		e.IsAsked = isAsked
 		return serving(stale, e)
 	}
@@ -218,8 +232,8 @@ func TestNewCodeWaitsForItsReload(t *testing.T) {
 func BenchmarkDecideALargeFolder(b *testing.B) {
 	var edits []Edit
 	for i := range 20_000 {
-		unit := artifact.Unit{Path: "shop", IsServedAsItIs: i%2 == 0}
-		edits = append(edits, inUnit(edit(manifest.Path(fmt.Sprintf("shop/%d", i)), "1", "2", 5*time.Second), unit))
+		whole := artifact.Whole{Path: "shop", IsServedAsItIs: i%2 == 0}
+		edits = append(edits, inWhole(edit(manifest.Path(fmt.Sprintf("shop/%d", i)), "1", "2", 5*time.Second), whole))
 	}
 
 	facts := serving(said(item("shop", artifact.Pending)), edits...)
@@ -237,7 +251,8 @@ func TestHealthThatAnEarlierEditHasBrokenHoldsNoOther(t *testing.T) {
 	before, inSamePoll := causes{"b.car": now.Add(-5 * time.Second)}, causes{"b.car": now}
 	changed, added := edit("a.car", "1", "2", time.Second), edit("a.car", "", "2", time.Second)
 	earlier, together := held(edit("b.car", "1", "2", time.Minute)), edit("b.car", "1", "2", time.Second)
-	deletion := replacedBy(edit("old.car", "1", "", time.Second), "b.car")
+	deletion := ofService(edit("old.car", "1", "", time.Second), "b")
+	earlier = ofService(earlier, "b")
 	failsForLong := func(f *Facts) { f.Health.FailsSince = now.Add(-time.Minute) }
 
 	check(t, map[string]decideCase{

@@ -97,7 +97,7 @@ func (g *Gate) look() (busy bool, pause time.Duration) {
 	}
 	g.driver.decided.Send() // for those who wait for a look
 
-	awaitsPoll := slices.ContainsFunc(report.Unsent, func(u artifact.Unsent) bool { return !u.IsHeld && !u.AwaitsStart })
+	awaitsPoll := slices.ContainsFunc(report.Unsent, func(u artifact.Unsent) bool { return !u.IsHeld && !u.AwaitsStart && !u.AwaitsSuccessor })
 	busy = report.Pending > 0 || !report.Saving.IsZero() || awaitsPoll
 	if !busy && !facts.Changed {
 		return false, shortestLookPause
@@ -112,7 +112,8 @@ func (g *Gate) completed(r artifact.Report, now time.Time) artifact.Report {
 	notes := g.facts.Disk.Notes
 	earlier, placed := g.following.report.Lacks, g.following.disk.Revision
 	isFirstLook := g.following.ended.IsZero()
-	r.Unsent = g.unsent(g.following.disk.Edits())
+	r.Unsent, r.Halves = g.unsent(g.following.disk.Edits()), g.judging.halves
+	isReplaced := g.replacedFiles()
 	g.mu.Unlock()
 
 	// The first look has the lacks from before the daemon's start, so the other gateways have had their time to meet the same fault.
@@ -121,7 +122,7 @@ func (g *Gate) completed(r artifact.Report, now time.Time) artifact.Report {
 		foundAt = now.Add(-ageOfEarlierLacks)
 	}
 
-	dropped := g.following.dropped.After(r, notes.HoldsRemoval)
+	dropped := g.following.dropped.After(r, func(p manifest.Path) bool { return isReplaced[p] || notes.HoldsRemoval(p) })
 	g.following.dropped = dropped
 	r.Lacks = artifact.DateLacks(dropped.AddTo(r.Lacks), earlier, foundAt)
 	r.Placed = placed

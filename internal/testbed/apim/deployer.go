@@ -160,6 +160,17 @@ func (g *Gateway) deployShadowed(t *tenant, name, content string) time.Duration 
 	return g.settings.Pause
 }
 
+// hasAPIOf reports whether another file of a tenant runs the API that a new one defines.
+func (g *Gateway) hasAPIOf(name, content string) bool {
+	for other, running := range g.running {
+		isNeighbour := kindOf(name).dir == "api" && kindOf(other).dir == "api" && tenantOf(other) == tenantOf(name)
+		if isNeighbour && NameIn(running) == NameIn(content) && NameIn(content) != "" {
+			return true
+		}
+	}
+	return false
+}
+
 // deploySynapse loads a loose artifact, and returns how long the deployer then sleeps.
 func (g *Gateway) deploySynapse(t *tenant, name, content string) time.Duration {
 	_, runs := g.running[name]
@@ -169,6 +180,10 @@ func (g *Gateway) deploySynapse(t *tenant, name, content string) time.Duration {
 	fault := g.faultHere(name, content)
 	if fault == "" && isDuplicate {
 		fault = synapseException + "Duplicate resource definition by the name: " + g.nameOf(name)
+	}
+
+	if fault == "" && !runs && g.hasAPIOf(name, content) {
+		fault = synapseException + "Duplicate resource definition by the name: " + NameIn(content)
 	}
 
 	k := kindOf(name)

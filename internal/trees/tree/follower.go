@@ -89,6 +89,11 @@ func (p *parts) others(tree string) (peers []artifact.Peer) {
 	return peers
 }
 
+// saidByOthers implements release.Config.SaidByOthers.
+func (p *parts) saidByOthers() []artifact.Summary {
+	return lists.Map(p.others(p.name), func(peer artifact.Peer) artifact.Summary { return peer.Said })
+}
+
 // mates implements kind.Followed.Mates.
 func (p *parts) mates(tree string) (said []*artifact.Summary) {
 	self := p.node.File.Node

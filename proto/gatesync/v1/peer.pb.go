@@ -79,7 +79,7 @@ func (x FollowRedirect_Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowRedirect_Why.Descriptor instead.
 func (FollowRedirect_Why) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{54, 0}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{55, 0}
 }
 
 type HelloRequest struct {
@@ -1688,6 +1688,7 @@ type Artifacts struct {
 	Offered       [][]byte               `protobuf:"bytes,24,rep,name=offered,proto3" json:"offered,omitempty"`                      // the paths in a shared directory that its node has just given a new modification time
 	Unsent        []*UnsentEdit          `protobuf:"bytes,25,rep,name=unsent,proto3" json:"unsent,omitempty"`
 	Versions      *Versions              `protobuf:"bytes,26,opt,name=versions,proto3" json:"versions,omitempty"` // missing from older versions, and for a gateway that runs one version of each application
+	Halves        []*HalfChange          `protobuf:"bytes,27,rep,name=halves,proto3" json:"halves,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1813,6 +1814,13 @@ func (x *Artifacts) GetVersions() *Versions {
 	return nil
 }
 
+func (x *Artifacts) GetHalves() []*HalfChange {
+	if x != nil {
+		return x.Halves
+	}
+	return nil
+}
+
 // Versions says whether a gateway can take a new version of an application beside the one that runs.
 type Versions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1876,12 +1884,13 @@ func (x *Versions) GetRetires() bool {
 
 // UnsentEdit is a hand edit that waits on its node for the verdict of the gateway there, or that is held because of it.
 type UnsentEdit struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Held          bool                   `protobuf:"varint,2,opt,name=held,proto3" json:"held,omitempty"`
-	AwaitsStart   bool                   `protobuf:"varint,3,opt,name=awaits_start,json=awaitsStart,proto3" json:"awaits_start,omitempty"` // that gateway does not serve
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Path            []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Held            bool                   `protobuf:"varint,2,opt,name=held,proto3" json:"held,omitempty"`
+	AwaitsStart     bool                   `protobuf:"varint,3,opt,name=awaits_start,json=awaitsStart,proto3" json:"awaits_start,omitempty"`             // that gateway does not serve
+	AwaitsSuccessor bool                   `protobuf:"varint,4,opt,name=awaits_successor,json=awaitsSuccessor,proto3" json:"awaits_successor,omitempty"` // the next version of a deleted file may follow
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UnsentEdit) Reset() {
@@ -1935,6 +1944,98 @@ func (x *UnsentEdit) GetAwaitsStart() bool {
 	return false
 }
 
+func (x *UnsentEdit) GetAwaitsSuccessor() bool {
+	if x != nil {
+		return x.AwaitsSuccessor
+	}
+	return false
+}
+
+// HalfChange is a deletion or a new version that has not left its node. Another node may have the other half.
+type HalfChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Deletion      bool                   `protobuf:"varint,2,opt,name=deletion,proto3" json:"deletion,omitempty"`
+	Claims        [][]byte               `protobuf:"bytes,3,rep,name=claims,proto3" json:"claims,omitempty"` // what only one file can have in a gateway
+	Refused       bool                   `protobuf:"varint,4,opt,name=refused,proto3" json:"refused,omitempty"`
+	Unreadable    bool                   `protobuf:"varint,5,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
+	Unserved      bool                   `protobuf:"varint,6,opt,name=unserved,proto3" json:"unserved,omitempty"` // the gateway of its node runs no earlier version either
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HalfChange) Reset() {
+	*x = HalfChange{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HalfChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HalfChange) ProtoMessage() {}
+
+func (x *HalfChange) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HalfChange.ProtoReflect.Descriptor instead.
+func (*HalfChange) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *HalfChange) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *HalfChange) GetDeletion() bool {
+	if x != nil {
+		return x.Deletion
+	}
+	return false
+}
+
+func (x *HalfChange) GetClaims() [][]byte {
+	if x != nil {
+		return x.Claims
+	}
+	return nil
+}
+
+func (x *HalfChange) GetRefused() bool {
+	if x != nil {
+		return x.Refused
+	}
+	return false
+}
+
+func (x *HalfChange) GetUnreadable() bool {
+	if x != nil {
+		return x.Unreadable
+	}
+	return false
+}
+
+func (x *HalfChange) GetUnserved() bool {
+	if x != nil {
+		return x.Unserved
+	}
+	return false
+}
+
 // Successor is the next version of an application, which a node has and which the others may lack.
 type Successor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1946,7 +2047,7 @@ type Successor struct {
 
 func (x *Successor) Reset() {
 	*x = Successor{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1958,7 +2059,7 @@ func (x *Successor) String() string {
 func (*Successor) ProtoMessage() {}
 
 func (x *Successor) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1971,7 +2072,7 @@ func (x *Successor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Successor.ProtoReflect.Descriptor instead.
 func (*Successor) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Successor) GetPath() []byte {
@@ -2000,7 +2101,7 @@ type Outage struct {
 
 func (x *Outage) Reset() {
 	*x = Outage{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2012,7 +2113,7 @@ func (x *Outage) String() string {
 func (*Outage) ProtoMessage() {}
 
 func (x *Outage) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2025,7 +2126,7 @@ func (x *Outage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outage.ProtoReflect.Descriptor instead.
 func (*Outage) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Outage) GetPath() []byte {
@@ -2062,7 +2163,7 @@ type Reread struct {
 
 func (x *Reread) Reset() {
 	*x = Reread{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2074,7 +2175,7 @@ func (x *Reread) String() string {
 func (*Reread) ProtoMessage() {}
 
 func (x *Reread) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2087,7 +2188,7 @@ func (x *Reread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reread.ProtoReflect.Descriptor instead.
 func (*Reread) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Reread) GetTenant() string {
@@ -2133,7 +2234,7 @@ type LackedArtifacts struct {
 
 func (x *LackedArtifacts) Reset() {
 	*x = LackedArtifacts{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2246,7 @@ func (x *LackedArtifacts) String() string {
 func (*LackedArtifacts) ProtoMessage() {}
 
 func (x *LackedArtifacts) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2259,7 @@ func (x *LackedArtifacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LackedArtifacts.ProtoReflect.Descriptor instead.
 func (*LackedArtifacts) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *LackedArtifacts) GetPaths() [][]byte {
@@ -2217,7 +2318,7 @@ type Artifact struct {
 
 func (x *Artifact) Reset() {
 	*x = Artifact{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2229,7 +2330,7 @@ func (x *Artifact) String() string {
 func (*Artifact) ProtoMessage() {}
 
 func (x *Artifact) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2242,7 +2343,7 @@ func (x *Artifact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Artifact.ProtoReflect.Descriptor instead.
 func (*Artifact) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Artifact) GetPath() []byte {
@@ -2350,7 +2451,7 @@ type GatewayFailure struct {
 
 func (x *GatewayFailure) Reset() {
 	*x = GatewayFailure{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2362,7 +2463,7 @@ func (x *GatewayFailure) String() string {
 func (*GatewayFailure) ProtoMessage() {}
 
 func (x *GatewayFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2375,7 +2476,7 @@ func (x *GatewayFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GatewayFailure.ProtoReflect.Descriptor instead.
 func (*GatewayFailure) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GatewayFailure) GetRevision() uint64 {
@@ -2425,7 +2526,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2437,7 +2538,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2450,7 +2551,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Obstacle) GetRevision() uint64 {
@@ -2489,7 +2590,7 @@ type HookRun struct {
 
 func (x *HookRun) Reset() {
 	*x = HookRun{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2501,7 +2602,7 @@ func (x *HookRun) String() string {
 func (*HookRun) ProtoMessage() {}
 
 func (x *HookRun) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2514,7 +2615,7 @@ func (x *HookRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookRun.ProtoReflect.Descriptor instead.
 func (*HookRun) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *HookRun) GetHook() string {
@@ -2572,7 +2673,7 @@ type TreeHealth struct {
 
 func (x *TreeHealth) Reset() {
 	*x = TreeHealth{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2584,7 +2685,7 @@ func (x *TreeHealth) String() string {
 func (*TreeHealth) ProtoMessage() {}
 
 func (x *TreeHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2597,7 +2698,7 @@ func (x *TreeHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeHealth.ProtoReflect.Descriptor instead.
 func (*TreeHealth) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TreeHealth) GetBusy() bool {
@@ -2640,7 +2741,7 @@ type TreeRules struct {
 
 func (x *TreeRules) Reset() {
 	*x = TreeRules{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2652,7 +2753,7 @@ func (x *TreeRules) String() string {
 func (*TreeRules) ProtoMessage() {}
 
 func (x *TreeRules) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2665,7 +2766,7 @@ func (x *TreeRules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRules.ProtoReflect.Descriptor instead.
 func (*TreeRules) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TreeRules) GetTree() string {
@@ -2706,7 +2807,7 @@ type TargetState struct {
 
 func (x *TargetState) Reset() {
 	*x = TargetState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2718,7 +2819,7 @@ func (x *TargetState) String() string {
 func (*TargetState) ProtoMessage() {}
 
 func (x *TargetState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2731,7 +2832,7 @@ func (x *TargetState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetState.ProtoReflect.Descriptor instead.
 func (*TargetState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TargetState) GetName() string {
@@ -2802,7 +2903,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2814,7 +2915,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2827,7 +2928,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ProposeRequest) GetCommand() *Command {
@@ -2854,7 +2955,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2866,7 +2967,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2879,7 +2980,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ProposeResponse) GetOutcome() *Outcome {
@@ -2910,7 +3011,7 @@ type AppliedRequest struct {
 
 func (x *AppliedRequest) Reset() {
 	*x = AppliedRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2922,7 +3023,7 @@ func (x *AppliedRequest) String() string {
 func (*AppliedRequest) ProtoMessage() {}
 
 func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2935,7 +3036,7 @@ func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedRequest.ProtoReflect.Descriptor instead.
 func (*AppliedRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AppliedRequest) GetTree() string {
@@ -2983,7 +3084,7 @@ type AppliedResponse struct {
 
 func (x *AppliedResponse) Reset() {
 	*x = AppliedResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2995,7 +3096,7 @@ func (x *AppliedResponse) String() string {
 func (*AppliedResponse) ProtoMessage() {}
 
 func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3008,7 +3109,7 @@ func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedResponse.ProtoReflect.Descriptor instead.
 func (*AppliedResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AppliedResponse) GetApplied() uint64 {
@@ -3038,7 +3139,7 @@ type FlushRequest struct {
 
 func (x *FlushRequest) Reset() {
 	*x = FlushRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3050,7 +3151,7 @@ func (x *FlushRequest) String() string {
 func (*FlushRequest) ProtoMessage() {}
 
 func (x *FlushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3063,7 +3164,7 @@ func (x *FlushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushRequest.ProtoReflect.Descriptor instead.
 func (*FlushRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FlushRequest) GetTrees() []string {
@@ -3102,7 +3203,7 @@ type FlushResponse struct {
 
 func (x *FlushResponse) Reset() {
 	*x = FlushResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3114,7 +3215,7 @@ func (x *FlushResponse) String() string {
 func (*FlushResponse) ProtoMessage() {}
 
 func (x *FlushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3127,7 +3228,7 @@ func (x *FlushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushResponse.ProtoReflect.Descriptor instead.
 func (*FlushResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 type RenewRequest struct {
@@ -3139,7 +3240,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3151,7 +3252,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3164,7 +3265,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RenewRequest) GetCsrDer() []byte {
@@ -3184,7 +3285,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3297,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3209,7 +3310,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RenewResponse) GetCertPem() []byte {
@@ -3236,7 +3337,7 @@ type ManifestRequest struct {
 
 func (x *ManifestRequest) Reset() {
 	*x = ManifestRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3349,7 @@ func (x *ManifestRequest) String() string {
 func (*ManifestRequest) ProtoMessage() {}
 
 func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3362,7 @@ func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestRequest.ProtoReflect.Descriptor instead.
 func (*ManifestRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ManifestRequest) GetTree() string {
@@ -3289,7 +3390,7 @@ type ManifestResponse struct {
 
 func (x *ManifestResponse) Reset() {
 	*x = ManifestResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3402,7 @@ func (x *ManifestResponse) String() string {
 func (*ManifestResponse) ProtoMessage() {}
 
 func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3314,7 +3415,7 @@ func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestResponse.ProtoReflect.Descriptor instead.
 func (*ManifestResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ManifestResponse) GetRevision() uint64 {
@@ -3348,7 +3449,7 @@ type ManifestNode struct {
 
 func (x *ManifestNode) Reset() {
 	*x = ManifestNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3360,7 +3461,7 @@ func (x *ManifestNode) String() string {
 func (*ManifestNode) ProtoMessage() {}
 
 func (x *ManifestNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3373,7 +3474,7 @@ func (x *ManifestNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestNode.ProtoReflect.Descriptor instead.
 func (*ManifestNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ManifestNode) GetPath() []byte {
@@ -3401,7 +3502,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3413,7 +3514,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3426,7 +3527,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RemoveMemberRequest) GetId() string {
@@ -3458,7 +3559,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3470,7 +3571,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3483,7 +3584,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 type JoinRequest struct {
@@ -3511,7 +3612,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3523,7 +3624,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3536,7 +3637,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *JoinRequest) GetTokenId() string {
@@ -3666,7 +3767,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3678,7 +3779,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3691,7 +3792,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -3803,7 +3904,7 @@ type ChangeRoleRequest struct {
 
 func (x *ChangeRoleRequest) Reset() {
 	*x = ChangeRoleRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3815,7 +3916,7 @@ func (x *ChangeRoleRequest) String() string {
 func (*ChangeRoleRequest) ProtoMessage() {}
 
 func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3828,7 +3929,7 @@ func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRoleRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ChangeRoleRequest) GetId() string {
@@ -3860,7 +3961,7 @@ type ChangeRoleResponse struct {
 
 func (x *ChangeRoleResponse) Reset() {
 	*x = ChangeRoleResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3872,7 +3973,7 @@ func (x *ChangeRoleResponse) String() string {
 func (*ChangeRoleResponse) ProtoMessage() {}
 
 func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3885,7 +3986,7 @@ func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleResponse.ProtoReflect.Descriptor instead.
 func (*ChangeRoleResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 type TransferRequest struct {
@@ -3897,7 +3998,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +4010,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +4023,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -3940,7 +4041,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3952,7 +4053,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3965,7 +4066,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 type SeesRequest struct {
@@ -3978,7 +4079,7 @@ type SeesRequest struct {
 
 func (x *SeesRequest) Reset() {
 	*x = SeesRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3990,7 +4091,7 @@ func (x *SeesRequest) String() string {
 func (*SeesRequest) ProtoMessage() {}
 
 func (x *SeesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4003,7 +4104,7 @@ func (x *SeesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesRequest.ProtoReflect.Descriptor instead.
 func (*SeesRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SeesRequest) GetTree() string {
@@ -4031,7 +4132,7 @@ type SeesResponse struct {
 
 func (x *SeesResponse) Reset() {
 	*x = SeesResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4043,7 +4144,7 @@ func (x *SeesResponse) String() string {
 func (*SeesResponse) ProtoMessage() {}
 
 func (x *SeesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4056,7 +4157,7 @@ func (x *SeesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesResponse.ProtoReflect.Descriptor instead.
 func (*SeesResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SeesResponse) GetHas() bool {
@@ -4091,7 +4192,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4103,7 +4204,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4116,7 +4217,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *WhyRequest) GetTree() string {
@@ -4143,7 +4244,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[49]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4155,7 +4256,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[49]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4168,7 +4269,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WhyResponse) GetJson() []byte {
@@ -4188,7 +4289,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[50]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4200,7 +4301,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[50]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4213,7 +4314,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FollowRequest) GetPlace() *FollowPlace {
@@ -4244,7 +4345,7 @@ type FollowPlace struct {
 
 func (x *FollowPlace) Reset() {
 	*x = FollowPlace{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[51]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4256,7 +4357,7 @@ func (x *FollowPlace) String() string {
 func (*FollowPlace) ProtoMessage() {}
 
 func (x *FollowPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[51]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4269,7 +4370,7 @@ func (x *FollowPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPlace.ProtoReflect.Descriptor instead.
 func (*FollowPlace) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *FollowPlace) GetApplied() uint64 {
@@ -4323,7 +4424,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[52]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4335,7 +4436,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[52]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4348,7 +4449,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *FollowResponse) GetPulse() *FollowPulse {
@@ -4421,7 +4522,7 @@ type FollowPulse struct {
 
 func (x *FollowPulse) Reset() {
 	*x = FollowPulse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[53]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4433,7 +4534,7 @@ func (x *FollowPulse) String() string {
 func (*FollowPulse) ProtoMessage() {}
 
 func (x *FollowPulse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[53]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4446,7 +4547,7 @@ func (x *FollowPulse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPulse.ProtoReflect.Descriptor instead.
 func (*FollowPulse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FollowPulse) GetLeader() string {
@@ -4495,7 +4596,7 @@ type FollowRedirect struct {
 
 func (x *FollowRedirect) Reset() {
 	*x = FollowRedirect{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[54]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4507,7 +4608,7 @@ func (x *FollowRedirect) String() string {
 func (*FollowRedirect) ProtoMessage() {}
 
 func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[54]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4520,7 +4621,7 @@ func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRedirect.ProtoReflect.Descriptor instead.
 func (*FollowRedirect) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{54}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *FollowRedirect) GetWhy() FollowRedirect_Why {
@@ -4552,7 +4653,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[55]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4564,7 +4665,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[55]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4577,7 +4678,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{55}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -4637,7 +4738,7 @@ type FollowSnapshot struct {
 
 func (x *FollowSnapshot) Reset() {
 	*x = FollowSnapshot{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[56]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4649,7 +4750,7 @@ func (x *FollowSnapshot) String() string {
 func (*FollowSnapshot) ProtoMessage() {}
 
 func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[56]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4662,7 +4763,7 @@ func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowSnapshot.ProtoReflect.Descriptor instead.
 func (*FollowSnapshot) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{56}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *FollowSnapshot) GetIndex() uint64 {
@@ -4719,7 +4820,7 @@ type FormerNode struct {
 
 func (x *FormerNode) Reset() {
 	*x = FormerNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[57]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4731,7 +4832,7 @@ func (x *FormerNode) String() string {
 func (*FormerNode) ProtoMessage() {}
 
 func (x *FormerNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[57]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4744,7 +4845,7 @@ func (x *FormerNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerNode.ProtoReflect.Descriptor instead.
 func (*FormerNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{57}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *FormerNode) GetId() string {
@@ -4778,7 +4879,7 @@ type CheckSilentRequest struct {
 
 func (x *CheckSilentRequest) Reset() {
 	*x = CheckSilentRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[58]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +4891,7 @@ func (x *CheckSilentRequest) String() string {
 func (*CheckSilentRequest) ProtoMessage() {}
 
 func (x *CheckSilentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[58]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +4904,7 @@ func (x *CheckSilentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSilentRequest.ProtoReflect.Descriptor instead.
 func (*CheckSilentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{58}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CheckSilentRequest) GetId() string {
@@ -4830,7 +4931,7 @@ type CheckSilentResponse struct {
 
 func (x *CheckSilentResponse) Reset() {
 	*x = CheckSilentResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[59]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4842,7 +4943,7 @@ func (x *CheckSilentResponse) String() string {
 func (*CheckSilentResponse) ProtoMessage() {}
 
 func (x *CheckSilentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[59]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4855,7 +4956,7 @@ func (x *CheckSilentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSilentResponse.ProtoReflect.Descriptor instead.
 func (*CheckSilentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{59}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *CheckSilentResponse) GetAnswers() bool {
@@ -4887,7 +4988,7 @@ type BalancerState struct {
 
 func (x *BalancerState) Reset() {
 	*x = BalancerState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[60]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4899,7 +5000,7 @@ func (x *BalancerState) String() string {
 func (*BalancerState) ProtoMessage() {}
 
 func (x *BalancerState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[60]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4912,7 +5013,7 @@ func (x *BalancerState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalancerState.ProtoReflect.Descriptor instead.
 func (*BalancerState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{60}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *BalancerState) GetStanding() string {
@@ -4965,7 +5066,7 @@ type Checker struct {
 
 func (x *Checker) Reset() {
 	*x = Checker{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[61]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4977,7 +5078,7 @@ func (x *Checker) String() string {
 func (*Checker) ProtoMessage() {}
 
 func (x *Checker) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[61]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4990,7 +5091,7 @@ func (x *Checker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checker.ProtoReflect.Descriptor instead.
 func (*Checker) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{61}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Checker) GetAddress() string {
@@ -5217,7 +5318,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\tartifacts\x18\x14 \x01(\v2\x16.gatesync.v1.ArtifactsR\tartifacts\x12\x1c\n" +
 	"\tcondition\x18( \x01(\tR\tcondition\x12\x18\n" +
 	"\adrained\x18) \x01(\bR\adrained\x12#\n" +
-	"\rhides_process\x18* \x01(\bR\fhidesProcessJ\x04\b+\x10,\"\x90\x04\n" +
+	"\rhides_process\x18* \x01(\bR\fhidesProcessJ\x04\b+\x10,\"\xc1\x04\n" +
 	"\tArtifacts\x12\x16\n" +
 	"\x06silent\x18\x01 \x01(\tR\x06silent\x12+\n" +
 	"\x05items\x18\x02 \x03(\v2\x15.gatesync.v1.ArtifactR\x05items\x12!\n" +
@@ -5234,18 +5335,30 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"saved_apis\x18\x17 \x03(\fR\tsavedApis\x12\x18\n" +
 	"\aoffered\x18\x18 \x03(\fR\aoffered\x12/\n" +
 	"\x06unsent\x18\x19 \x03(\v2\x17.gatesync.v1.UnsentEditR\x06unsent\x121\n" +
-	"\bversions\x18\x1a \x01(\v2\x15.gatesync.v1.VersionsR\bversions\"`\n" +
+	"\bversions\x18\x1a \x01(\v2\x15.gatesync.v1.VersionsR\bversions\x12/\n" +
+	"\x06halves\x18\x1b \x03(\v2\x17.gatesync.v1.HalfChangeR\x06halves\"`\n" +
 	"\bVersions\x12\x1a\n" +
 	"\bobstacle\x18\x01 \x01(\tR\bobstacle\x12\x1e\n" +
 	"\n" +
 	"configured\x18\x02 \x03(\tR\n" +
 	"configured\x12\x18\n" +
-	"\aretires\x18\x03 \x01(\bR\aretires\"W\n" +
+	"\aretires\x18\x03 \x01(\bR\aretires\"\x82\x01\n" +
 	"\n" +
 	"UnsentEdit\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\bR\x04held\x12!\n" +
-	"\fawaits_start\x18\x03 \x01(\bR\vawaitsStart\"A\n" +
+	"\fawaits_start\x18\x03 \x01(\bR\vawaitsStart\x12)\n" +
+	"\x10awaits_successor\x18\x04 \x01(\bR\x0fawaitsSuccessor\"\xaa\x01\n" +
+	"\n" +
+	"HalfChange\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\fR\x04path\x12\x1a\n" +
+	"\bdeletion\x18\x02 \x01(\bR\bdeletion\x12\x16\n" +
+	"\x06claims\x18\x03 \x03(\fR\x06claims\x12\x18\n" +
+	"\arefused\x18\x04 \x01(\bR\arefused\x12\x1e\n" +
+	"\n" +
+	"unreadable\x18\x05 \x01(\bR\n" +
+	"unreadable\x12\x1a\n" +
+	"\bunserved\x18\x06 \x01(\bR\bunserved\"A\n" +
 	"\tSuccessor\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12 \n" +
 	"\vapplication\x18\x02 \x01(\tR\vapplication\"N\n" +
@@ -5534,7 +5647,7 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_gatesync_v1_peer_proto_goTypes = []any{
 	(FollowRedirect_Why)(0),       // 0: gatesync.v1.FollowRedirect.Why
 	(*HelloRequest)(nil),          // 1: gatesync.v1.HelloRequest
@@ -5553,149 +5666,151 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*Artifacts)(nil),             // 14: gatesync.v1.Artifacts
 	(*Versions)(nil),              // 15: gatesync.v1.Versions
 	(*UnsentEdit)(nil),            // 16: gatesync.v1.UnsentEdit
-	(*Successor)(nil),             // 17: gatesync.v1.Successor
-	(*Outage)(nil),                // 18: gatesync.v1.Outage
-	(*Reread)(nil),                // 19: gatesync.v1.Reread
-	(*LackedArtifacts)(nil),       // 20: gatesync.v1.LackedArtifacts
-	(*Artifact)(nil),              // 21: gatesync.v1.Artifact
-	(*GatewayFailure)(nil),        // 22: gatesync.v1.GatewayFailure
-	(*Obstacle)(nil),              // 23: gatesync.v1.Obstacle
-	(*HookRun)(nil),               // 24: gatesync.v1.HookRun
-	(*TreeHealth)(nil),            // 25: gatesync.v1.TreeHealth
-	(*TreeRules)(nil),             // 26: gatesync.v1.TreeRules
-	(*TargetState)(nil),           // 27: gatesync.v1.TargetState
-	(*ProposeRequest)(nil),        // 28: gatesync.v1.ProposeRequest
-	(*ProposeResponse)(nil),       // 29: gatesync.v1.ProposeResponse
-	(*AppliedRequest)(nil),        // 30: gatesync.v1.AppliedRequest
-	(*AppliedResponse)(nil),       // 31: gatesync.v1.AppliedResponse
-	(*FlushRequest)(nil),          // 32: gatesync.v1.FlushRequest
-	(*FlushResponse)(nil),         // 33: gatesync.v1.FlushResponse
-	(*RenewRequest)(nil),          // 34: gatesync.v1.RenewRequest
-	(*RenewResponse)(nil),         // 35: gatesync.v1.RenewResponse
-	(*ManifestRequest)(nil),       // 36: gatesync.v1.ManifestRequest
-	(*ManifestResponse)(nil),      // 37: gatesync.v1.ManifestResponse
-	(*ManifestNode)(nil),          // 38: gatesync.v1.ManifestNode
-	(*RemoveMemberRequest)(nil),   // 39: gatesync.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),  // 40: gatesync.v1.RemoveMemberResponse
-	(*JoinRequest)(nil),           // 41: gatesync.v1.JoinRequest
-	(*JoinResponse)(nil),          // 42: gatesync.v1.JoinResponse
-	(*ChangeRoleRequest)(nil),     // 43: gatesync.v1.ChangeRoleRequest
-	(*ChangeRoleResponse)(nil),    // 44: gatesync.v1.ChangeRoleResponse
-	(*TransferRequest)(nil),       // 45: gatesync.v1.TransferRequest
-	(*TransferResponse)(nil),      // 46: gatesync.v1.TransferResponse
-	(*SeesRequest)(nil),           // 47: gatesync.v1.SeesRequest
-	(*SeesResponse)(nil),          // 48: gatesync.v1.SeesResponse
-	(*WhyRequest)(nil),            // 49: gatesync.v1.WhyRequest
-	(*WhyResponse)(nil),           // 50: gatesync.v1.WhyResponse
-	(*FollowRequest)(nil),         // 51: gatesync.v1.FollowRequest
-	(*FollowPlace)(nil),           // 52: gatesync.v1.FollowPlace
-	(*FollowResponse)(nil),        // 53: gatesync.v1.FollowResponse
-	(*FollowPulse)(nil),           // 54: gatesync.v1.FollowPulse
-	(*FollowRedirect)(nil),        // 55: gatesync.v1.FollowRedirect
-	(*LogEntry)(nil),              // 56: gatesync.v1.LogEntry
-	(*FollowSnapshot)(nil),        // 57: gatesync.v1.FollowSnapshot
-	(*FormerNode)(nil),            // 58: gatesync.v1.FormerNode
-	(*CheckSilentRequest)(nil),    // 59: gatesync.v1.CheckSilentRequest
-	(*CheckSilentResponse)(nil),   // 60: gatesync.v1.CheckSilentResponse
-	(*BalancerState)(nil),         // 61: gatesync.v1.BalancerState
-	(*Checker)(nil),               // 62: gatesync.v1.Checker
-	nil,                           // 63: gatesync.v1.NodeState.SilentMsEntry
-	nil,                           // 64: gatesync.v1.JoinResponse.RootAccessEntry
-	(*Member)(nil),                // 65: gatesync.v1.Member
-	(*Command)(nil),               // 66: gatesync.v1.Command
-	(*Outcome)(nil),               // 67: gatesync.v1.Outcome
-	(*PutTree)(nil),               // 68: gatesync.v1.PutTree
-	(*Node)(nil),                  // 69: gatesync.v1.Node
-	(*ClusterRules)(nil),          // 70: gatesync.v1.ClusterRules
+	(*HalfChange)(nil),            // 17: gatesync.v1.HalfChange
+	(*Successor)(nil),             // 18: gatesync.v1.Successor
+	(*Outage)(nil),                // 19: gatesync.v1.Outage
+	(*Reread)(nil),                // 20: gatesync.v1.Reread
+	(*LackedArtifacts)(nil),       // 21: gatesync.v1.LackedArtifacts
+	(*Artifact)(nil),              // 22: gatesync.v1.Artifact
+	(*GatewayFailure)(nil),        // 23: gatesync.v1.GatewayFailure
+	(*Obstacle)(nil),              // 24: gatesync.v1.Obstacle
+	(*HookRun)(nil),               // 25: gatesync.v1.HookRun
+	(*TreeHealth)(nil),            // 26: gatesync.v1.TreeHealth
+	(*TreeRules)(nil),             // 27: gatesync.v1.TreeRules
+	(*TargetState)(nil),           // 28: gatesync.v1.TargetState
+	(*ProposeRequest)(nil),        // 29: gatesync.v1.ProposeRequest
+	(*ProposeResponse)(nil),       // 30: gatesync.v1.ProposeResponse
+	(*AppliedRequest)(nil),        // 31: gatesync.v1.AppliedRequest
+	(*AppliedResponse)(nil),       // 32: gatesync.v1.AppliedResponse
+	(*FlushRequest)(nil),          // 33: gatesync.v1.FlushRequest
+	(*FlushResponse)(nil),         // 34: gatesync.v1.FlushResponse
+	(*RenewRequest)(nil),          // 35: gatesync.v1.RenewRequest
+	(*RenewResponse)(nil),         // 36: gatesync.v1.RenewResponse
+	(*ManifestRequest)(nil),       // 37: gatesync.v1.ManifestRequest
+	(*ManifestResponse)(nil),      // 38: gatesync.v1.ManifestResponse
+	(*ManifestNode)(nil),          // 39: gatesync.v1.ManifestNode
+	(*RemoveMemberRequest)(nil),   // 40: gatesync.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),  // 41: gatesync.v1.RemoveMemberResponse
+	(*JoinRequest)(nil),           // 42: gatesync.v1.JoinRequest
+	(*JoinResponse)(nil),          // 43: gatesync.v1.JoinResponse
+	(*ChangeRoleRequest)(nil),     // 44: gatesync.v1.ChangeRoleRequest
+	(*ChangeRoleResponse)(nil),    // 45: gatesync.v1.ChangeRoleResponse
+	(*TransferRequest)(nil),       // 46: gatesync.v1.TransferRequest
+	(*TransferResponse)(nil),      // 47: gatesync.v1.TransferResponse
+	(*SeesRequest)(nil),           // 48: gatesync.v1.SeesRequest
+	(*SeesResponse)(nil),          // 49: gatesync.v1.SeesResponse
+	(*WhyRequest)(nil),            // 50: gatesync.v1.WhyRequest
+	(*WhyResponse)(nil),           // 51: gatesync.v1.WhyResponse
+	(*FollowRequest)(nil),         // 52: gatesync.v1.FollowRequest
+	(*FollowPlace)(nil),           // 53: gatesync.v1.FollowPlace
+	(*FollowResponse)(nil),        // 54: gatesync.v1.FollowResponse
+	(*FollowPulse)(nil),           // 55: gatesync.v1.FollowPulse
+	(*FollowRedirect)(nil),        // 56: gatesync.v1.FollowRedirect
+	(*LogEntry)(nil),              // 57: gatesync.v1.LogEntry
+	(*FollowSnapshot)(nil),        // 58: gatesync.v1.FollowSnapshot
+	(*FormerNode)(nil),            // 59: gatesync.v1.FormerNode
+	(*CheckSilentRequest)(nil),    // 60: gatesync.v1.CheckSilentRequest
+	(*CheckSilentResponse)(nil),   // 61: gatesync.v1.CheckSilentResponse
+	(*BalancerState)(nil),         // 62: gatesync.v1.BalancerState
+	(*Checker)(nil),               // 63: gatesync.v1.Checker
+	nil,                           // 64: gatesync.v1.NodeState.SilentMsEntry
+	nil,                           // 65: gatesync.v1.JoinResponse.RootAccessEntry
+	(*Member)(nil),                // 66: gatesync.v1.Member
+	(*Command)(nil),               // 67: gatesync.v1.Command
+	(*Outcome)(nil),               // 68: gatesync.v1.Outcome
+	(*PutTree)(nil),               // 69: gatesync.v1.PutTree
+	(*Node)(nil),                  // 70: gatesync.v1.Node
+	(*ClusterRules)(nil),          // 71: gatesync.v1.ClusterRules
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	65, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	66, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	65, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	66, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
 	10, // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
-	27, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
+	28, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
 	9,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
 	8,  // 9: gatesync.v1.NodeState.check:type_name -> gatesync.v1.StateCheck
 	7,  // 10: gatesync.v1.NodeState.shortfall:type_name -> gatesync.v1.Shortfall
-	63, // 11: gatesync.v1.NodeState.silent_ms:type_name -> gatesync.v1.NodeState.SilentMsEntry
+	64, // 11: gatesync.v1.NodeState.silent_ms:type_name -> gatesync.v1.NodeState.SilentMsEntry
 	6,  // 12: gatesync.v1.NodeState.links:type_name -> gatesync.v1.LinkState
 	4,  // 13: gatesync.v1.NodeState.turn:type_name -> gatesync.v1.TurnState
 	5,  // 14: gatesync.v1.NodeState.findings:type_name -> gatesync.v1.SharedFinding
-	61, // 15: gatesync.v1.NodeState.balancer:type_name -> gatesync.v1.BalancerState
-	26, // 16: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
-	24, // 17: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
-	25, // 18: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
+	62, // 15: gatesync.v1.NodeState.balancer:type_name -> gatesync.v1.BalancerState
+	27, // 16: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
+	25, // 17: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
+	26, // 18: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
 	13, // 19: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
-	23, // 20: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
-	22, // 21: gatesync.v1.GatewayState.failure:type_name -> gatesync.v1.GatewayFailure
+	24, // 20: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
+	23, // 21: gatesync.v1.GatewayState.failure:type_name -> gatesync.v1.GatewayFailure
 	14, // 22: gatesync.v1.GatewayState.artifacts:type_name -> gatesync.v1.Artifacts
-	21, // 23: gatesync.v1.Artifacts.items:type_name -> gatesync.v1.Artifact
-	20, // 24: gatesync.v1.Artifacts.lacks:type_name -> gatesync.v1.LackedArtifacts
-	19, // 25: gatesync.v1.Artifacts.rereads:type_name -> gatesync.v1.Reread
-	18, // 26: gatesync.v1.Artifacts.outages:type_name -> gatesync.v1.Outage
-	17, // 27: gatesync.v1.Artifacts.successors:type_name -> gatesync.v1.Successor
+	22, // 23: gatesync.v1.Artifacts.items:type_name -> gatesync.v1.Artifact
+	21, // 24: gatesync.v1.Artifacts.lacks:type_name -> gatesync.v1.LackedArtifacts
+	20, // 25: gatesync.v1.Artifacts.rereads:type_name -> gatesync.v1.Reread
+	19, // 26: gatesync.v1.Artifacts.outages:type_name -> gatesync.v1.Outage
+	18, // 27: gatesync.v1.Artifacts.successors:type_name -> gatesync.v1.Successor
 	16, // 28: gatesync.v1.Artifacts.unsent:type_name -> gatesync.v1.UnsentEdit
 	15, // 29: gatesync.v1.Artifacts.versions:type_name -> gatesync.v1.Versions
-	66, // 30: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	67, // 31: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
-	10, // 32: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
-	38, // 33: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	68, // 34: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	69, // 35: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
-	58, // 36: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
-	65, // 37: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	68, // 38: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
-	26, // 39: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	70, // 40: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
-	64, // 41: gatesync.v1.JoinResponse.root_access:type_name -> gatesync.v1.JoinResponse.RootAccessEntry
-	52, // 42: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	54, // 43: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	56, // 44: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	57, // 45: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	55, // 46: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 47: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	65, // 48: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	62, // 49: gatesync.v1.BalancerState.checkers:type_name -> gatesync.v1.Checker
-	1,  // 50: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	28, // 51: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	30, // 52: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	32, // 53: gatesync.v1.Cluster.Flush:input_type -> gatesync.v1.FlushRequest
-	34, // 54: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	36, // 55: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	39, // 56: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	39, // 57: gatesync.v1.Cluster.PreviewRemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	43, // 58: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	45, // 59: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	47, // 60: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	49, // 61: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	11, // 62: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
-	59, // 63: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
-	41, // 64: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	51, // 65: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 66: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	29, // 67: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	31, // 68: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	33, // 69: gatesync.v1.Cluster.Flush:output_type -> gatesync.v1.FlushResponse
-	35, // 70: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	37, // 71: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	40, // 72: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	40, // 73: gatesync.v1.Cluster.PreviewRemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	44, // 74: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	46, // 75: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	48, // 76: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	50, // 77: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	12, // 78: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
-	60, // 79: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
-	42, // 80: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	53, // 81: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	66, // [66:82] is the sub-list for method output_type
-	50, // [50:66] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	17, // 30: gatesync.v1.Artifacts.halves:type_name -> gatesync.v1.HalfChange
+	67, // 31: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	68, // 32: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	10, // 33: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
+	39, // 34: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
+	69, // 35: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	70, // 36: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	59, // 37: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
+	66, // 38: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	69, // 39: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	27, // 40: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
+	71, // 41: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
+	65, // 42: gatesync.v1.JoinResponse.root_access:type_name -> gatesync.v1.JoinResponse.RootAccessEntry
+	53, // 43: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	55, // 44: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	57, // 45: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	58, // 46: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	56, // 47: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 48: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	66, // 49: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	63, // 50: gatesync.v1.BalancerState.checkers:type_name -> gatesync.v1.Checker
+	1,  // 51: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	29, // 52: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	31, // 53: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	33, // 54: gatesync.v1.Cluster.Flush:input_type -> gatesync.v1.FlushRequest
+	35, // 55: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	37, // 56: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	40, // 57: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	40, // 58: gatesync.v1.Cluster.PreviewRemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	44, // 59: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	46, // 60: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	48, // 61: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	50, // 62: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	11, // 63: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	60, // 64: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
+	42, // 65: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	52, // 66: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 67: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	30, // 68: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	32, // 69: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	34, // 70: gatesync.v1.Cluster.Flush:output_type -> gatesync.v1.FlushResponse
+	36, // 71: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	38, // 72: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	41, // 73: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	41, // 74: gatesync.v1.Cluster.PreviewRemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	45, // 75: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	47, // 76: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	49, // 77: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	51, // 78: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	12, // 79: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	61, // 80: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
+	43, // 81: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	54, // 82: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	67, // [67:83] is the sub-list for method output_type
+	51, // [51:67] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -5712,7 +5827,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   64,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

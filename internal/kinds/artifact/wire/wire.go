@@ -23,6 +23,7 @@ func Encode(s *artifact.Summary) *pb.Artifacts {
 	m.Outages = lists.Map(s.Outages, encodeOutage)
 	m.Successors = lists.Map(s.Successors, encodeSuccessor)
 	m.Unsent = lists.Map(s.Unsent, encodeUnsent)
+	m.Halves = lists.Map(s.Halves, encodeHalf)
 	if v := s.Versions; v != nil {
 		m.Versions = &pb.Versions{Obstacle: plain(v.Obstacle), Configured: lists.Map(v.Configured, plain), Retires: v.Retires}
 	}
@@ -70,6 +71,7 @@ func Decode(m *pb.Artifacts) artifact.Summary {
 		Placed:       manifest.Revision(m.GetLacks().GetPlaced()),
 		Successors:   lists.Map(atMost(m.GetSuccessors(), artifact.MaxLacks), decodeSuccessor),
 		Unsent:       lists.Map(atMost(m.GetUnsent(), artifact.MaxLacks), decodeUnsent),
+		Halves:       lists.Map(atMost(m.GetHalves(), artifact.MaxLacks), decodeHalf),
 		Versions:     decodeVersions(m.GetVersions()),
 	}
 }
@@ -143,11 +145,31 @@ func decodeSuccessor(m *pb.Successor) artifact.Successor {
 }
 
 func encodeUnsent(u artifact.Unsent) *pb.UnsentEdit {
-	return &pb.UnsentEdit{Path: encodePath(u.Path), Held: u.IsHeld, AwaitsStart: u.AwaitsStart}
+	return &pb.UnsentEdit{Path: encodePath(u.Path), Held: u.IsHeld, AwaitsStart: u.AwaitsStart, AwaitsSuccessor: u.AwaitsSuccessor}
 }
 
 func decodeUnsent(m *pb.UnsentEdit) artifact.Unsent {
-	return artifact.Unsent{Path: decodePath(m.GetPath()), IsHeld: m.GetHeld(), AwaitsStart: m.GetAwaitsStart()}
+	return artifact.Unsent{
+		Path: decodePath(m.GetPath()), IsHeld: m.GetHeld(), AwaitsStart: m.GetAwaitsStart(), AwaitsSuccessor: m.GetAwaitsSuccessor(),
+	}
+}
+
+// maxClaims bounds the claims of one file in a heartbeat.
+const maxClaims = 16
+
+func encodeHalf(h artifact.Half) *pb.HalfChange {
+	return &pb.HalfChange{
+		Path: encodePath(h.Path), Deletion: h.IsDeletion, Claims: lists.Bytes(atMost(h.Claims, maxClaims)),
+		Refused: h.IsRefused, Unreadable: h.IsUnreadable, Unserved: h.IsUnserved,
+	}
+}
+
+func decodeHalf(m *pb.HalfChange) artifact.Half {
+	return artifact.Half{
+		Path: decodePath(m.GetPath()), IsDeletion: m.GetDeletion(),
+		Claims:    lists.Map(atMost(m.GetClaims(), maxClaims), func(claim []byte) string { return string(atMost(claim, maxText)) }),
+		IsRefused: m.GetRefused(), IsUnreadable: m.GetUnreadable(), IsUnserved: m.GetUnserved(),
+	}
 }
 
 // DecodeItem is Decode for one file.

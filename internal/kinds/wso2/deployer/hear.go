@@ -209,6 +209,10 @@ func (l *Ledger) undeployed(paths []manifest.Path, e Entry) {
 			}
 		}
 
+		if id, _ := l.Layout.split(p); !l.undeploysFirst(p) && f.Gone() && f.Memory != absent {
+			l.earnTriesOfDuplicates(id)
+		}
+
 		switch {
 		case f.Gone():
 			f.unloaded()

@@ -192,6 +192,7 @@ func (l *Ledger) itemOf(p manifest.Path, f *file, committed func(manifest.Path) 
 		it.IsRetried = l.awaitsNextTry(f)
 		it.Sticks = f.Record == recordStuck
 		it.AwaitsDeletion = l.isOtherVersion(r.Rival, f) && !c.ByCommand
+		it.Clashes = isClash(r.Error)
 		it.Blameless = r.Blameless && !r.Silent || it.AwaitsDeletion
 		if r.Digest == c.Digest || r.Restored && r.Digest == "" {
 			it.Revision = c.Revision
@@ -316,9 +317,9 @@ func (f *file) consequences(undo string) (why, advice string, namesUndo bool) {
 	case duplicateStock.MatchString(r.Error):
 		return "It already had a sequence of that name, as can happen when it sets up a new tenant, and serves that one instead.",
 			"Keep this file. Delete any other file with that sequence, and restart the gateways that report this, one after the other.", false
-	case duplicate.MatchString(r.Error), usedContext.MatchString(r.Error):
+	case isClash(r.Error):
 		return "Another file had its name or its context, and was served instead. A restart loads only one of them.",
-			"Change or delete one of the two. If this file stays as it is, touch it on each gateway afterwards.", false
+			"Change or delete one of the two. If you delete the other one, the gateway gets this file again.", false
 	case missingClass.MatchString(r.Error):
 		return servesNone, correctAdvice + " Or install the missing library, and restart the gateway.", true
 	}

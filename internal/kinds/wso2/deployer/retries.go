@@ -51,6 +51,18 @@ func (l *Ledger) earnTries(id string, p manifest.Path) {
 	}
 }
 
+// earnTriesOfDuplicates notes that the gateway has dropped a deleted file, whose name or context a refused one may have too.
+func (l *Ledger) earnTriesOfDuplicates(id string) {
+	for p, f := range l.faultyOf(id) {
+		if !f.Gone() && l.gainsFromTry(p, f) && isClash(f.Refusal.Error) {
+			f.Refusal.Retry = true
+		}
+	}
+}
+
+// isClash reports whether an error says that another file has a name or a context.
+func isClash(err string) bool { return duplicate.MatchString(err) || usedContext.MatchString(err) }
+
 // awaitTriesWithConnector makes the refusals provisional again that a connector which has just loaded may cure.
 func (l *Ledger) awaitTriesWithConnector(id string) {
 	for _, f := range l.faultyOf(id) {
@@ -107,12 +119,12 @@ func (f *file) refusedAgain() {
 
 // mayDependOnOtherCAR reports whether an error is that of a missing connector, or of a name that another CAR has.
 func mayDependOnOtherCAR(err string) bool {
-	return badMediator.MatchString(err) || duplicate.MatchString(err) || usedContext.MatchString(err)
+	return badMediator.MatchString(err) || isClash(err)
 }
 
 // rivalOf returns the running version of the same application with which an error says that a CAR clashes, or "".
 func (l *Ledger) rivalOf(p manifest.Path, err string) manifest.Path {
-	if !duplicate.MatchString(err) && !usedContext.MatchString(err) {
+	if !isClash(err) {
 		return ""
 	}
 	return l.otherVersionOf(p)

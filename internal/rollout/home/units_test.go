@@ -18,7 +18,7 @@ func TestAnEditStaysWithWhatItNeeds(t *testing.T) {
 	config := edit("config.car", "", "1", time.Minute)
 	shop := needing(edit("shop-2.car", "", "2", time.Second), "config.car")
 	front := needing(edit("front.car", "", "3", time.Second), "shop-2.car")
-	old := replacedBy(edit("shop-1.car", "1", "", time.Second), "shop-2.car")
+	old := edit("shop-1.car", "1", "", time.Second)
 	orphan, repair := shop, shop
 	orphan.Needs = []artifact.Need{{Name: "audit"}}
 	repair.IsRepair = true
@@ -51,14 +51,14 @@ func TestALibraryStaysWithTheUserOfWhatItDrops(t *testing.T) {
 	const send, try, hold, poll = artifact.Send, artifact.SendToTry, artifact.Hold, artifact.AwaitPoll
 	shop := edit("shop.car", "1", "2", time.Second)
 	removed, next := edit("config-1.car", "1", "", time.Second), edit("config-2.car", "", "2", time.Second)
-	old := replacedBy(removed, next.Path)
+	old := removed
 	lacking, malformed := held(removed), shop
-	lacking.Lacks, malformed.IsMalformed = "audit", true
-	besideCutOff := lacking
-	besideCutOff.MayBeReplaced = true
+	lacking.Lacks, malformed.Fault = "audit", "cut off"
+	cutOff := edit("other.car", "", "3", time.Second)
+	cutOff.Fault = "cut off"
 
 	facts := func(shopIs artifact.State, edits ...Edit) Facts {
-		SetNeeds(edits, map[manifest.Path][]artifact.Need{old.Path: {{Name: "audit", With: shop.Path}}})
+		edits[1] = needing(edits[1], shop.Path)
 		if shopIs == "" {
 			return serving(said(nil, "shop.car", "2", "config-2.car", "2"), edits...)
 		}
@@ -75,7 +75,7 @@ func TestALibraryStaysWithTheUserOfWhatItDrops(t *testing.T) {
 		"a removal stays":            {facts(artifact.Refused, held(shop), lacking), steps(hold, hold)},
 		"it leaves with its user":    {facts("", shop, lacking), steps(send, send)},
 		"also if the gateway stops":  {with(facts("", shop, lacking), stop), steps(try, try)},
-		"not beside a cut-off file":  {facts("", shop, besideCutOff), steps(send, hold)},
+		"not beside a cut-off file":  {facts("", shop, lacking, cutOff), steps(send, hold, send)},
 		"not if it has another hold": {facts("", shop, held(removed)), steps(send, hold)},
 	})
 }
@@ -84,26 +84,27 @@ func TestANeededDeletionCountsByWhatBecomesOfIt(t *testing.T) {
 	const send, try, hold = artifact.Send, artifact.SendToTry, artifact.Hold
 	removed, next := edit("shop-1.car", "1", "", ReturnTime), edit("shop-2.car", "", "2", ReturnTime)
 	config := needing(edit("config.car", "1", "2", ReturnTime), removed.Path)
-	doubtful, malformed, lacking := removed, next, held(config)
-	doubtful.MayBeReplaced, malformed.IsMalformed, lacking.Lacks = true, true, "audit"
+	other, malformed, lacking := edit("other.car", "", "3", ReturnTime), next, held(config)
+	other.Fault, malformed.Fault, lacking.Lacks = "cut off", "cut off", "audit"
 	running := said(nil, "config.car", "2", "shop-2.car", "2")
 	stop := func(f *Facts) { f.Gateway = Stopped }
 
 	check(t, map[string]decideCase{
-		"the check may keep it":     {serving(running, config, doubtful), steps(hold, send)},
-		"its successor is cut off":  {serving(running, config, replacedBy(removed, next.Path), malformed), steps(hold, send, send)},
-		"another file is cut off":   {serving(running, config, replacedBy(doubtful, next.Path), next), steps(send, send, send)},
-		"it follows its correction": {with(serving(said(nil), lacking, held(replacedBy(removed, next.Path)), next), stop), steps(try, try, try)},
-		"the gateway loads nothing": {serving(said(item("config.car", artifact.NeedsRestart)), lacking, removed), steps(try, send)},
+		"a cut-off file may replace it": {serving(running, config, removed, other), steps(hold, hold, send)},
+		"its successor is cut off":      {serving(running, config, removed, malformed), steps(hold, hold, send)},
+		"another file is cut off":       {serving(running, config, removed, next, other), steps(send, send, send, send)},
+		"it follows its correction":     {with(serving(said(nil), lacking, held(removed), next), stop), steps(try, try, try)},
+		"the gateway loads nothing":     {serving(said(item("config.car", artifact.NeedsRestart)), lacking, removed), steps(try, send)},
 	})
 }
 
 func TestEachKindOfSuccessorWaitsForTheDeletion(t *testing.T) {
 	const poll = artifact.AwaitPoll
-	old := replacedBy(edit("shop.war", "1", "", time.Second), "shop")
+	old := ofService(edit("shop.war", "1", "", time.Second), "shop")
 	folder := edit("shop", "", "", time.Minute)
 	folder.New = manifest.Entry{Kind: manifest.Dir}
-	inside := inUnit(edit("shop/WEB-INF/web.xml", "", "2", time.Minute), folder.Unit)
+	folder = ofService(folder, "shop")
+	inside := inWhole(edit("shop/WEB-INF/web.xml", "", "2", time.Minute), folder.Whole)
 	pending := item("shop.war", artifact.Pending)
 
 	check(t, map[string]decideCase{
@@ -117,8 +118,9 @@ func TestEachKindOfSuccessorWaitsForTheDeletion(t *testing.T) {
 
 func TestADeletionLeavesWithACorrectionBesideTheRefusedVersion(t *testing.T) {
 	const send, hold, poll = artifact.Send, artifact.Hold, artifact.AwaitPoll
-	old := replacedBy(edit("shop-1.car", "1", "", time.Hour), "shop-2.car", "shop-3.car")
+	old := ofService(edit("shop-1.car", "1", "", time.Hour), "shop")
 	faulty, correction := edit("shop-2.car", "", "2", time.Hour), edit("shop-3.car", "", "3", time.Second)
+	faulty, correction = ofService(faulty, "shop"), ofService(correction, "shop")
 	refused := said(item("shop-2.car", artifact.Refused), "shop-3.car", "3")
 	retried := said([]artifact.Item{{Path: "shop-2.car", State: artifact.Refused, IsRetried: true}}, "shop-3.car", "3")
 	pending := said(append(item("shop-2.car", artifact.Refused), item("shop-3.car", artifact.Pending)...))
@@ -132,16 +134,16 @@ func TestADeletionLeavesWithACorrectionBesideTheRefusedVersion(t *testing.T) {
 }
 
 func TestAHeldDeletionLeavesWithACorrectionThatItsGatewayCannotTry(t *testing.T) {
-	old := held(replacedBy(edit("shop-1.car", "1", "", time.Hour), "shop-2.car"))
-	stopped := func(age time.Duration, isMalformed bool) Facts {
+	old := heldWith(edit("shop-1.car", "1", "", time.Hour), "shop-2.car")
+	stopped := func(age time.Duration, fault string) Facts {
 		next := edit("shop-2.car", "", "2", age)
-		next.IsMalformed = isMalformed
+		next.Fault = fault
 		return with(serving(said(nil), old, next), func(f *Facts) { f.Gateway = Stopped })
 	}
 
 	check(t, map[string]decideCase{
-		"the gateway may return":  {stopped(time.Second, false), steps(artifact.Hold, artifact.AwaitStart)},
-		"it has stayed away":      {stopped(ReturnTime, false), steps(artifact.SendToTry, artifact.SendToTry)},
-		"the check will stop one": {stopped(ReturnTime, true), steps(artifact.Hold, artifact.Send)},
+		"the gateway may return":  {stopped(time.Second, ""), steps(artifact.AwaitStart, artifact.AwaitStart)},
+		"it has stayed away":      {stopped(ReturnTime, ""), steps(artifact.SendToTry, artifact.SendToTry)},
+		"the check will stop one": {stopped(ReturnTime, "cut off"), steps(artifact.Hold, artifact.Send)},
 	})
 }
