@@ -85,6 +85,7 @@
 // follow.go and apply.go. Between calls, paths wait in a lookQueue, a proposalQueue, a
 // fetchQueue or a stepQueue. order.go, batchwaits.go, deletionwaits.go and contentwaits.go make a gateway see
 // related changes in the right order and together. replacements.go keeps old files until the new ones can be written.
+// An edit that the gateway judges waits in package outbox (ownedits.go), and a batch takes each of its units whole (units.go).
 // A new folder is one batch (foundfolders.go) and one Apply (comingfolders.go, folderorder.go).
 // A renamed one takes its old directories along (renamedfolders.go).
 // A replaced one is one batch (replacedfolders.go), whose steps wait for its big files (changingfolders.go).
