@@ -17,7 +17,7 @@ var (
 	// examinesProducts matches the exceptions among them, which judge the set-up of each product.
 	examinesProducts = regexp.MustCompile(`^internal/report/doctor(/|$)`)
 	// forAllKinds matches those packages below internal/kinds that are no kind of gateway.
-	forAllKinds = regexp.MustCompile(`^(artifact|author|bypath|kind|kindtest|logtail|webprobe|xmlcheck)(/|$)`)
+	forAllKinds = regexp.MustCompile(`^(artifact|author|bypath|kind|kindtest|logtail|unit|webprobe|xmlcheck)(/|$)`)
 	// wso2Name matches the names of WSO2's products, parts and files, also inside an identifier.
 	wso2Name = regexp.MustCompile(
 		`(?i:wso2|synapse|carbon|axis2|userstores|api ?manager|integrator|\.(car|back)\b)|\bPublisher\b|(\b|[a-z])CARs?([A-Z][a-z]|\b)`)
