@@ -247,6 +247,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a join finds a deleted file":                     SwitchOptions(5035),
 		"a joiner holds an earlier revision":              SwitchOptions(5364),
 		"a deleted directory waits for the steward":       SwitchOptions(6546),
+		"two deleted versions count on each other":        applicationOptions(7168456),
 	} {
 		if err := Run(asFound(opt)); err != nil {
 			t.Errorf("%s (seed %d): %v", name, opt.Seed, err)

@@ -70,8 +70,12 @@ type Sources struct {
 // It leaves out the mass deletions that no edit replaces.
 func Describe(edits []artifact.LocalEdit, s Sources) []Edit {
 	d := describer{Sources: s, folders: map[manifest.Path]map[unit.Claim][]manifest.Path{}}
-	isClaimed := map[unit.Claim]bool{}
+	d.isDeleted = map[manifest.Path]bool{}
+	for _, e := range edits {
+		d.isDeleted[e.Path] = e.New.Absent()
+	}
 
+	isClaimed := map[unit.Claim]bool{}
 	var all []Edit
 	for _, e := range lists.Filter(edits, func(e artifact.LocalEdit) bool { return e.Keeper != artifact.ByGuard }) {
 		described := d.describe(e)
@@ -95,7 +99,8 @@ func Describe(edits []artifact.LocalEdit, s Sources) []Edit {
 // describer is one call of Describe.
 type describer struct {
 	Sources
-	folders map[manifest.Path]map[unit.Claim][]manifest.Path // the committed files of some folders, by their claims
+	isDeleted map[manifest.Path]bool                           // on this disk
+	folders   map[manifest.Path]map[unit.Claim][]manifest.Path // the committed files of some folders, by their claims
 }
 
 func (d describer) describe(local artifact.LocalEdit) Edit {
@@ -119,7 +124,7 @@ func (d describer) describe(local artifact.LocalEdit) Edit {
 }
 
 func (d describer) describeDeletion(e *Edit) {
-	versions := lists.Without(d.claimants(e.Path.Dir(), e.Had), []manifest.Path{e.Path})
+	versions := lists.Filter(d.claimants(e.Path.Dir(), e.Had), func(p manifest.Path) bool { return !d.isDeleted[p] })
 	isLater := func(p manifest.Path) bool {
 		n, _ := d.Committed.Get(p)
 		return n.Revision > e.Base
