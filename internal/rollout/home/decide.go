@@ -41,6 +41,8 @@ type Facts struct {
 	OthersServe bool
 	// Elsewhere has the halves of changes that wait on other nodes.
 	Elsewhere []Half
+	// HasRollout is set while the tree has a rollout. New commits wait behind that, and it needs this gateway to stand in for others.
+	HasRollout bool
 }
 
 // Outcome is the result of a round.

@@ -124,7 +124,7 @@ func (r *round) versionElsewhere(h Half) unit.Edit {
 }
 
 // adoptDeletions returns a decision for each file that another node has deleted, and whose next version is here.
-// That version waits until the deletion is an edit of this node too.
+// That version waits until the deletion is an edit of this node too, which it becomes only after a rollout.
 func (r *round) adoptDeletions() (adoptions []artifact.Decision) {
 	var edits []unit.Edit
 	isListed := map[manifest.Path]bool{}
@@ -153,7 +153,9 @@ func (r *round) adoptDeletions() (adoptions []artifact.Decision) {
 			continue
 		}
 
-		adoptions = append(adoptions, artifact.Decision{LocalEdit: artifact.LocalEdit{Path: e.Path, Old: e.Old}, Step: artifact.Adopt})
+		if !r.HasRollout {
+			adoptions = append(adoptions, artifact.Decision{LocalEdit: artifact.LocalEdit{Path: e.Path, Old: e.Old}, Step: artifact.Adopt})
+		}
 		if next.own != artifact.AwaitStart && r.Now.Sub(next.Since) < ReturnTime {
 			next.own = artifact.AwaitPoll
 		}

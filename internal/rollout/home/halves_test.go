@@ -59,6 +59,7 @@ func TestTheAuthorOfANewVersionAdoptsTheDeletion(t *testing.T) {
 	check(t, map[string]decideCase{
 		"the old one is in its way": {beside(blocked, "shop"), steps(artifact.AwaitPoll, artifact.Adopt)},
 		"it runs beside that":       {beside(said(nil, "new.car", "2"), "shop"), steps(artifact.AwaitPoll, artifact.Adopt)},
+		"a rollout is under way":    {with(beside(blocked, "shop"), func(f *Facts) { f.HasRollout = true }), steps(artifact.AwaitPoll)},
 		"it is faulty":              {beside(said(item("new.car", artifact.Refused)), "shop"), steps(artifact.Hold)},
 		"it has another service":    {beside(said(nil, "new.car", "2"), "pay"), steps(artifact.Send)},
 	})
