@@ -4,13 +4,14 @@ import (
 	"context"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/await"
 	"github.com/gatesync/gatesync/internal/base/pulse"
-	"github.com/gatesync/gatesync/internal/base/versioned"
+	"github.com/gatesync/gatesync/internal/kinds/unit"
 	"github.com/gatesync/gatesync/internal/members/leader"
 	"github.com/gatesync/gatesync/internal/members/recommit"
 	"github.com/gatesync/gatesync/manifest"
@@ -30,10 +31,18 @@ func (n *storage) hasTree(name string) bool {
 	return slices.ContainsFunc(n.settings.current().Trees, func(t config.Tree) bool { return t.Name == name })
 }
 
-func (n *replication) claimsIn(string) recommit.ClaimsFunc {
-	return func(p manifest.Path, _ manifest.Entry) []string {
-		name, _ := versioned.Split(string(p))
-		return []string{path.Join(string(p.Dir()), name+path.Ext(string(p)))}
+// claimsIn returns what the files of a tree serve. A name counts too, because the content may be gone. It counts only for
+// archives such as a WAR, because other numbered files are mostly no versions of each other.
+func (n *replication) claimsIn(tree string) unit.Reader {
+	references := n.references(tree)
+	return func(p manifest.Path, e manifest.Entry) (claims []unit.Claim) {
+		if references != nil {
+			claims = slices.Clone(references.Claims(p, e))
+		}
+		if isArchive := strings.HasSuffix(path.Ext(string(p)), "ar"); isArchive {
+			claims = append(claims, unit.NameOf(p))
+		}
+		return claims
 	}
 }
 

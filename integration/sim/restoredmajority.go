@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/unit"
 	"github.com/gatesync/gatesync/internal/members/recommit"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
@@ -110,9 +111,9 @@ func (n *node) releaseNextVersion() {
 	n.w.after(time.Duration(n.w.rng.IntN(2))*2*time.Second, n.whileRunning(steps[1-first]))
 }
 
-func claimsOfRelease(p manifest.Path, _ manifest.Entry) []string {
+func claimsOfRelease(p manifest.Path, _ manifest.Entry) []unit.Claim {
 	if isRelease(p) {
-		return []string{releaseName}
+		return []unit.Claim{releaseName}
 	}
 	return nil
 }

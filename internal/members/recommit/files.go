@@ -37,6 +37,7 @@ func (n *Node) returnTree(ctx context.Context, old *machine.Machine, tree machin
 
 	lost := Lost{Tree: tree.Name, Old: old, Has: n.Blobs.Has, Claims: n.Claims(tree.Name)}
 	n.fetch(ctx, lost)
+	lost.Claims = n.Claims(tree.Name) // the first one has not read what was fetched
 
 	err := n.retry(ctx, func() error { return n.commit(ctx, lost) })
 	if ctx.Err() != nil {

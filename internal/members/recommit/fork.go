@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/unit"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -138,18 +139,15 @@ func hasCommit(old History, c manifest.Commit) bool {
 	return c.ID == own[0].ID && c.Time == own[0].Time
 }
 
-// ClaimsFunc returns what a gateway can have only once of a file, such as its application.
-type ClaimsFunc func(manifest.Path, manifest.Entry) []string
-
 // laterWork is what people have changed since the restore.
 type laterWork struct {
 	paths    map[manifest.Path]bool
-	claims   map[string]bool // of the files that it has added or removed
-	claimsOf ClaimsFunc
+	claims   map[unit.Claim]bool // of the files that it has added or removed
+	claimsOf unit.Reader
 }
 
 // laterWork leaves out the changes that only repeat a lost one.
-func (f *fork) laterWork(claimsOf ClaimsFunc) laterWork {
+func (f *fork) laterWork(claimsOf unit.Reader) laterWork {
 	if len(f.lost) == 0 {
 		return laterWork{}
 	}
@@ -161,7 +159,7 @@ func (f *fork) laterWork(claimsOf ClaimsFunc) laterWork {
 		}
 	}
 
-	work := laterWork{paths: map[manifest.Path]bool{}, claims: map[string]bool{}, claimsOf: claimsOf}
+	work := laterWork{paths: map[manifest.Path]bool{}, claims: map[unit.Claim]bool{}, claimsOf: claimsOf}
 	for _, c := range f.later {
 		for _, ch := range c.Changes {
 			if repeats(c, ch.New, versions[ch.Path]) {
@@ -205,5 +203,5 @@ func (w laterWork) replaces(ch manifest.Committed) bool {
 	}
 
 	mayBeVersion := ch.Old.Entry.Absent() && len(w.claims) > 0
-	return mayBeVersion && slices.ContainsFunc(w.claimsOf(ch.Path, ch.New), func(claim string) bool { return w.claims[claim] })
+	return mayBeVersion && slices.ContainsFunc(w.claimsOf(ch.Path, ch.New), func(claim unit.Claim) bool { return w.claims[claim] })
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/unit"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -53,7 +54,7 @@ type Lost struct {
 	Old, Present History
 	Times        machine.DecisionTimes // of the present log
 	Has          func(manifest.Digest) bool
-	Claims       ClaimsFunc
+	Claims       unit.Reader
 	IsFinal      bool // no further commit is tried, so all that is missing becomes saved copies
 }
 
@@ -163,14 +164,14 @@ func (p *planner) keepHalves() (hasFound bool) {
 		}
 	}
 
-	ofAll, ofReturning := map[string]int{}, map[string]int{}
+	ofAll, ofReturning := map[unit.Claim]int{}, map[unit.Claim]int{}
 	for path, entry := range last {
 		p.countVersions(ofAll, path, entry)
 		p.countVersions(ofReturning, path, p.files.Entry(path))
 	}
 
 	for path, r := range p.authors {
-		own := map[string]int{}
+		own := map[unit.Claim]int{}
 		p.countVersions(own, path, p.files.Entry(path))
 		for claim, change := range own {
 			removesTooMany := change < 0 && ofReturning[claim] < min(0, ofAll[claim])
@@ -184,7 +185,7 @@ func (p *planner) keepHalves() (hasFound bool) {
 }
 
 // countVersions counts one up for each claim of a path that an entry adds to the cluster's tree, and down if it removes the path.
-func (p *planner) countVersions(counts map[string]int, path manifest.Path, entry manifest.Entry) {
+func (p *planner) countVersions(counts map[unit.Claim]int, path manifest.Path, entry manifest.Entry) {
 	current := p.now.Manifest.Entry(path)
 	if current.Absent() == entry.Absent() {
 		return

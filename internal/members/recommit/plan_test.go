@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/kinds/unit"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -103,9 +104,9 @@ func logWith(day int64, revisions string) *testLog {
 	return l
 }
 
-func applicationOf(p manifest.Path, _ manifest.Entry) []string {
+func applicationOf(p manifest.Path, _ manifest.Entry) []unit.Claim {
 	application, _, _ := strings.Cut(string(p), "_")
-	return []string{application}
+	return []unit.Claim{unit.Claim(application)}
 }
 
 // bringBack carries out the plan for an old log, and returns its copies. No node has a content with the text "gone".

@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/pulse"
 	"github.com/gatesync/gatesync/internal/datadir"
+	"github.com/gatesync/gatesync/internal/kinds/unit"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -48,7 +49,7 @@ type Node struct {
 	// HasTree reports whether the settings have a tree.
 	HasTree func(name string) bool
 	// Claims returns the Lost.Claims of a tree.
-	Claims func(tree string) ClaimsFunc
+	Claims func(tree string) unit.Reader
 	// Remove asks the leader to remove a member, which takes its vote first.
 	Remove func(context.Context, cluster.NodeID) error
 	// AwaitsCertificates lists the living members that still need the old CA.
