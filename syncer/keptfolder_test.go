@@ -2,6 +2,7 @@ package syncer
 
 import (
 	"os"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -9,15 +10,16 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// shopKeeper is the witness of a gateway that must keep the folder shop until it is released.
+// shopKeeper is the witness of a gateway that must keep one entry until it is released.
 type shopKeeper struct {
 	artifact.Delay
+	kept       manifest.Path
 	isReleased atomic.Bool
 	refusals   atomic.Int32
 }
 
-func (k *shopKeeper) Keeps(p manifest.Path) bool {
-	if p != "shop" || k.isReleased.Load() {
+func (k *shopKeeper) Keeps(r artifact.Removal) bool {
+	if r.Path != k.kept || k.isReleased.Load() {
 		return false
 	}
 	k.refusals.Add(1)
@@ -28,7 +30,7 @@ func TestAFolderThatTheGatewayKeepsStaysWhole(t *testing.T) {
 	t.Parallel()
 	h := newHub()
 	b := newBox(t, h, "b")
-	keeper := &shopKeeper{}
+	keeper := &shopKeeper{kept: "shop"}
 	b.change = func(c *Config) { c.Witness = keeper }
 	for _, p := range []string{"shop/index.html", "shop/lib/a.jar", "shop/old.html", "wiki/index.html"} {
 		b.write(p, p)
@@ -58,4 +60,42 @@ func TestAFolderThatTheGatewayKeepsStaysWhole(t *testing.T) {
 
 	keeper.isReleased.Store(true)
 	b.gone("shop")
+}
+
+func TestWhatTheGatewayKeepsStaysDespiteANewName(t *testing.T) {
+	t.Parallel()
+	for kept, file := range map[manifest.Path]manifest.Path{
+		"shop.war": "shop.war", "shop": "shop/index.html", "sites/shop": "sites/shop/index.html",
+	} {
+		h := newHub()
+		b := newBox(t, h, "b")
+		keeper := &shopKeeper{kept: kept}
+		b.change = func(c *Config) { c.Witness = keeper }
+		b.write("sites/other.html", "other")
+		b.write(string(file), "shop")
+		b.start()
+		h.committed(t, string(file), "shop")
+		b.settle()
+
+		moved := func(p manifest.Path) manifest.Path { return kept + ".off" + p[len(kept):] }
+		var changes []manifest.Change
+		h.mu.Lock()
+		for p, n := range h.tree.All {
+			if p == kept || p == file {
+				changes = append(changes, manifest.Change{Path: p, Expect: n.Revision}, manifest.Change{Path: moved(p), New: n.Entry})
+			}
+		}
+		h.mu.Unlock()
+		slices.SortFunc(changes, func(a, b manifest.Change) int { return manifest.Compare(a.Path, b.Path) })
+		h.change(t, changes...)
+
+		b.until("the new name has the file", func() bool { return b.read(string(moved(file))) == "shop" })
+		b.until("the removal is tried again", func() bool { return keeper.refusals.Load() > 1 || b.read(string(file)) != "shop" })
+		if b.read(string(file)) != "shop" {
+			t.Errorf("%s is gone", file)
+		}
+
+		keeper.isReleased.Store(true)
+		b.gone(string(kept))
+	}
 }

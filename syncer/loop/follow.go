@@ -157,7 +157,7 @@ func (l *Loop) step(w *work, s sides, why repair.CopyReason) Step {
 	step.UndoesDeletion = l.unconfirmed.wasDeleted(w.path, s)
 	if step.Op = OpFor(s.disk, step.Placed()); step.Op == Remove {
 		step.New.Revision = l.view.Revision
-		step.RemovesTop = l.view.Manifest.Entry(w.path.Top()).Absent()
+		step.Gone = highestGone(l.view.Manifest, w.path)
 	}
 	if !why.IsZero() && s.disk.IsLeaf() && !l.wasOutdatedAtJoin(w, s.disk) {
 		step.Aside = &Aside{Lost: s.disk, Winner: s.committed.Revision, Why: why}

@@ -18,7 +18,7 @@ type plan struct {
 	Expect          *Ancestor
 	Volume          *Volume // nil: none
 	UndoesDeletion  bool
-	RemovesTop      bool
+	Gone            manifest.Path
 	Aside           *Aside
 	Merged          *manifest.Entry
 	MTime           int64
@@ -30,7 +30,7 @@ var nothing Ancestor
 func (l *Loop) plan(s Step) *plan {
 	p := &plan{Op: s.Op, Ordered: s.Ordered, Repair: s.Repair, Expect: &nothing, Aside: s.Aside, Merged: s.Merged}
 	p.UndoesDeletion = s.UndoesDeletion
-	p.RemovesTop = s.RemovesTop
+	p.Gone = s.Gone
 	p.MTime = s.MTime
 	p.moved = l.steps.replacements.newNames.has(s.Path)
 	p.New = l.view.Manifest.Node(s.Path)
@@ -53,7 +53,7 @@ func (p *plan) placed() manifest.Entry { return *cmp.Or(p.Merged, &p.New.Entry) 
 func (p *plan) full(at manifest.Path) Step {
 	s := Step{Path: at, Op: p.Op, Ordered: p.Ordered, Repair: p.Repair, New: *p.New, Expect: *p.Expect, Aside: p.Aside, Merged: p.Merged}
 	s.UndoesDeletion = p.UndoesDeletion
-	s.RemovesTop = p.RemovesTop
+	s.Gone = p.Gone
 	s.MTime = p.MTime
 	if p.Volume != nil {
 		s.Volume = *p.Volume

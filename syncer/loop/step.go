@@ -36,8 +36,22 @@ type Step struct {
 	MTime int64
 	// UndoesDeletion is true if a file without an ancestor was deleted at this path, which is then a lost edit.
 	UndoesDeletion bool `json:"-"`
-	// RemovesTop is true for a Remove if the committed state also lacks Path.Top().
-	RemovesTop bool `json:"-"`
+	// Gone is set for a Remove: Path, or the highest directory above it that the committed state also lacks.
+	// It is "" if a file or a link takes the place of a directory above Path.
+	Gone manifest.Path `json:"-"`
+}
+
+// highestGone returns Step.Gone for the removal of a path.
+func highestGone(committed *manifest.Manifest, p manifest.Path) manifest.Path {
+	for ; p.Dir() != ""; p = p.Dir() {
+		switch above := committed.Entry(p.Dir()); {
+		case above.IsDir():
+			return p
+		case above.IsLeaf():
+			return ""
+		}
+	}
+	return p
 }
 
 // Volume is a directory with a file system of its own.

@@ -106,7 +106,7 @@ func (Delay) Writer(manifest.Path, manifest.Digest) Writer { return Anybody }
 func (Delay) Judge(Difference) Verdict { return Verdict{} }
 
 // Keeps implements Witness.
-func (Delay) Keeps(manifest.Path) bool { return false }
+func (Delay) Keeps(Removal) bool { return false }
 
 // WritesFromMemory implements Witness.
 func (Delay) WritesFromMemory(manifest.Path) bool { return false }

@@ -11,13 +11,19 @@ import (
 type Witness interface {
 	// Judge says what a difference between a file and its committed version is.
 	Judge(Difference) Verdict
-	// Keeps reports whether a file must stay for now, because the gateway would not notice its removal, or would do harm after it.
-	// It is also asked about a folder at the top of the tree, for all of its files.
-	Keeps(manifest.Path) bool
+	// Keeps reports whether an entry must stay for now, because the gateway would not notice its removal, or would do harm after it.
+	Keeps(Removal) bool
 	// WritesFromMemory reports whether the gateway may write the version of a file that it runs, without a line in its log.
 	WritesFromMemory(manifest.Path) bool
 	// WroteBack reports whether the stored content of a write-back is the gateway's print of a version that it has not refused.
 	WroteBack(p manifest.Path, content, version manifest.Digest) bool
+}
+
+// Removal is about a file, a link, or a folder with all that it has.
+type Removal struct {
+	Path    manifest.Path
+	IsFile  bool
+	IsMoved bool // the file gets another name
 }
 
 // SaveKeeper is a Follower that keeps the files of unfinished saves on their node.

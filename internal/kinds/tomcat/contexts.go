@@ -52,7 +52,7 @@ type webContext struct {
 	declaration
 	isOfTree bool   // the tree is the appBase of its Host
 	source   string // the absolute docBase, with its links
-	// reads has the entries at the top of the tree that lie on the way to its files. They need not exist.
+	// reads has the entries of the tree, at any depth, that lie on the way to its files. They need not exist.
 	reads []manifest.Path
 	// isUnpacked is set if Tomcat unpacks a WAR for it, into the folder of its name in the appBase of its Host.
 	isUnpacked bool
@@ -65,9 +65,9 @@ func (c webContext) readsApplication(p manifest.Path) bool {
 	return slices.ContainsFunc(c.reads, func(read manifest.Path) bool { return folderOf(read) == folderOf(p) })
 }
 
-// resolve follows a declaration of the Host of d as Tomcat does. The tree is the appBase of in.
+// resolve follows a declaration of the Host of d as Tomcat does. The tree is that of in.
 func (in installation) resolve(d installation, declared declaration) webContext {
-	appBase, tree := d.appBase(), realpath.Of(in.appBase())
+	appBase, tree := d.appBase(), realpath.Of(in.treeDir())
 	own := filepath.Join(appBase, string(declared.name))
 	c := webContext{declaration: declared, isOfTree: realpath.Of(appBase) == tree}
 	c.source = system.Absolute(appBase, cmp.Or(declared.DocBase, own))
@@ -101,11 +101,11 @@ func (in installation) resolve(d installation, declared declaration) webContext 
 	return c
 }
 
-// entriesOnWay returns the entries of a directory through which a path leads. The directory has no links.
+// entriesOnWay returns the entries below a directory through which a path leads. The directory has no links.
 func entriesOnWay(dir, path string) (entries []manifest.Path) {
 	realpath.Until(path, func(next string) bool {
-		if filepath.Dir(next) == dir {
-			entries = append(entries, manifest.Path(filepath.Base(next)))
+		if below, isBelow := system.Below(dir, next); isBelow && below != "." {
+			entries = append(entries, manifest.Path(below))
 		}
 		return false
 	})
@@ -200,6 +200,6 @@ func (in installation) unpacksOtherWAR(dir manifest.Path) bool {
 func (in installation) pinnedBy(c webContext) []manifest.Path {
 	return lists.Filter(c.reads, func(p manifest.Path) bool {
 		isOwn := c.isOfTree && folderOf(p) == c.name
-		return !isOwn && in.deploys(p) && !in.declares(p)
+		return p.Dir() == "" && !isOwn && in.deploys(p) && !in.declares(p)
 	})
 }

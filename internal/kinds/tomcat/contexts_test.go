@@ -83,7 +83,7 @@ func TestEachWayToAWARKeepsItsName(t *testing.T) {
 		if got := report.Of("shop##2.war", manifest.Digest{}); (got.State == artifact.Refused) != c.isPinned {
 			t.Errorf("%s: a version with the operator's own name is %s (%s), want it refused: %t", name, got.State, got.Why, c.isPinned)
 		}
-		if got := s.follower.Keeps("shop.war"); got != c.stays {
+		if got := s.follower.Keeps(artifact.Removal{Path: "shop.war"}); got != c.stays {
 			t.Errorf("%s: the WAR stays after its removal: %t, want %t", name, got, c.stays)
 		}
 	}
@@ -107,7 +107,7 @@ func TestAnApplicationOfServerXMLStaysUnlessItChangesItsForm(t *testing.T) {
 
 	s.now = s.now.Add(time.Second)
 	s.lookAt("shop", nil)
-	if s.follower.Keeps("shop.war") {
+	if s.follower.Keeps(artifact.Removal{Path: "shop.war"}) {
 		t.Error("the WAR stays although a folder takes its place")
 	}
 }
@@ -159,6 +159,48 @@ func TestDoctorNamesWhatAContextReads(t *testing.T) {
 		said := fmt.Sprint(Gateway{}.Advise(t.Context(), s.machine(), tree))
 		if !strings.Contains(said, want) || strings.Contains(said, "no conf/server.xml") {
 			t.Errorf("for %s, doctor says %s, want %q", dir, said, want)
+		}
+	}
+}
+
+func TestADocBaseStaysAtAnyDepth(t *testing.T) {
+	s := setUp{
+		contexts: `<Context path="/a" docBase="sites/shop"/><Context path="/b" docBase="current"/>`,
+		files:    map[string]string{"webapps/sites/shop/index.html": "", "webapps/releases/v5/index.html": ""},
+		links:    map[string]string{"webapps/current": "releases/v5"},
+	}.install(t)
+	for p, want := range map[manifest.Path]bool{
+		"sites": true, "sites/shop": true, "current": true, "releases/v5": true,
+		"sites/other": false, "sites/shop/index.html": false, "releases/v4": false,
+	} {
+		if got := s.follower.Keeps(artifact.Removal{Path: p}); got != want {
+			t.Errorf("%s stays: %t, want %t", p, got, want)
+		}
+	}
+
+	s.lookAt("shop.war", nil)
+	for target, wantsRefusal := range map[string]bool{"releases/v5": true, "releases/v6": false} {
+		cluster := treeOf("shop.war")
+		cluster.Set("current", manifest.Node{Entry: manifest.Entry{Kind: manifest.Symlink, Target: target}})
+		removal := manifest.Commit{Revision: 8, Changes: []manifest.Committed{{Path: "releases/v5"}}}
+		s.now = s.now.Add(time.Second)
+		report := s.follower.Look(artifact.Facts{
+			Now: s.now, Changed: true, Commits: []manifest.Commit{removal}, View: manifest.View{Revision: 8, Manifest: cluster},
+		})
+
+		isRefusal := func(it artifact.Item) bool { return it.Path == "releases/v5" && it.State == artifact.Refused }
+		if got := slices.ContainsFunc(report.Items, isRefusal); got != wantsRefusal {
+			t.Errorf("with a link to %s, the removal is refused: %t, want %t", target, got, wantsRefusal)
+		}
+	}
+}
+
+func TestADocBaseStaysInATreeThatIsNoAppBase(t *testing.T) {
+	s := setUp{contexts: `<Context path="" docBase="../site/shop"/>`, files: map[string]string{"site/shop/index.html": ""}}.install(t)
+	tomcat := findInstallation(s.machine(), []string{s.base + "/site"}, installation{})
+	for p, want := range map[manifest.Path]bool{"shop": true, "shop.war": false, "shop/index.html": false, "other": false} {
+		if got := tomcat.whyStays(p, nil) != (obstacle{}); got != want {
+			t.Errorf("%s stays: %t, want %t", p, got, want)
 		}
 	}
 }

@@ -101,7 +101,7 @@ func TestAWARStaysIfItsDescriptorCouldNotBePutBack(t *testing.T) {
 	s := newSite(t)
 	s.setHost("", "")
 	write(t, s.descriptor(), rules)
-	if s.follower.Keeps("shop.war") {
+	if s.follower.Keeps(artifact.Removal{Path: "shop.war"}) {
 		t.Error("it stays although the descriptor can be put back")
 	}
 
@@ -111,7 +111,7 @@ func TestAWARStaysIfItsDescriptorCouldNotBePutBack(t *testing.T) {
 		"shop.war": true, "shop": true, "shop/" + webXML: true,
 		"shop/index.html": false, "other.war": false, "other": false,
 	} {
-		if got := s.follower.Keeps(p); got != want {
+		if got := s.follower.Keeps(artifact.Removal{Path: p}); got != want {
 			t.Errorf("%s stays: %t, want %t", p, got, want)
 		}
 	}

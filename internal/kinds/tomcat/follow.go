@@ -44,6 +44,7 @@ func (g Gateway) Follow(t kind.Followed) artifact.Follower {
 		traits:      map[manifest.Path]traitsOf{}, descriptors: map[string]*descriptor{}, ownLogs: map[manifest.Path]map[logFile]reading{},
 		removals: map[manifest.Path]manifest.Revision{},
 	}
+	f.settings.find = func(earlier installation) installation { return findInstallation(f.machine(), t.Paths, earlier) }
 
 	// A node that catches up may meet the deletion of an earlier version before the first look.
 	// Without the settings, the WARs stay until that look has loaded what the last follower knew.
@@ -61,6 +62,8 @@ type follower struct {
 	base *vfs.Gate // for Tomcat's own files, which may lie on a mount that hangs
 
 	hasOtherWAR func(folder manifest.Path) bool // see kind.Unpacking
+
+	settings recentSettings // for Keeps, which runs beside the looks
 
 	memory memory
 	saved  []byte // the applications as they were last saved

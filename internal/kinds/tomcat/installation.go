@@ -35,6 +35,8 @@ type installation struct {
 	err  error
 	conf serverConf
 	host virtualHost // whose appBase the tree is
+	// otherTree is set instead if the tree is no appBase. Only an indirectError has such an installation.
+	otherTree string
 	// hasNewerSettings is set if server.xml is known to have changed since the start of the Tomcat that runs.
 	hasNewerSettings bool
 }
@@ -42,7 +44,10 @@ type installation struct {
 var errNoTomcat = errors.New("no conf/server.xml was found that has the tree as an appBase")
 
 // indirectError says that the tree is no appBase, and that Tomcat reads files of it for a context.
-type indirectError struct{ by declaration }
+type indirectError struct {
+	by     declaration
+	reader installation
+}
 
 func (e indirectError) Error() string {
 	return fmt.Sprintf("Tomcat reads the tree through %s, and not as an appBase", e.by)
@@ -56,7 +61,8 @@ func findInstallation(m system.Machine, paths []string, earlier installation) in
 		return found
 	}
 
-	for _, base := range lists.Filter(slices.Concat([]string{earlier.base}, runningBases(m), usualBases()), filepath.IsAbs) {
+	bases := slices.Concat([]string{earlier.base}, lists.Map(paths, filepath.Dir), runningBases(m), usualBases())
+	for _, base := range lists.Filter(bases, filepath.IsAbs) {
 		if reader, ok := earlier.indirectReader(m, base, lists.Filter(paths, filepath.IsAbs)); ok {
 			return reader
 		}
@@ -76,14 +82,29 @@ func (in installation) indirectReader(m system.Machine, base string, paths []str
 	}
 
 	tomcat := newInstallation(base, l, conf, conf.host)
-	c, readsTree := lists.Find(tomcat.contexts(), func(c webContext) bool {
-		source := realpath.Of(c.source)
-		return slices.ContainsFunc(lists.Map(paths, realpath.Of), func(tree string) bool {
-			return system.IsBelow(tree, source) || system.IsBelow(source, tree)
+	contexts := tomcat.contexts()
+	for _, tree := range lists.Map(paths, realpath.Of) {
+		c, readsTree := lists.Find(contexts, func(c webContext) bool {
+			return len(entriesOnWay(tree, c.source)) > 0 || system.IsBelow(realpath.Of(c.source), tree)
 		})
-	})
-	return installation{base: base, launch: l, logs: tomcat.logs, err: indirectError{c.declaration}}, readsTree
+		if readsTree {
+			tomcat.otherTree = tree
+			return installation{base: base, launch: l, logs: tomcat.logs, err: indirectError{c.declaration, tomcat}}, true
+		}
+	}
+	return installation{}, false
 }
+
+// reader returns the Tomcat whose contexts may read the tree, also if that is no appBase.
+func (in installation) reader() installation {
+	if indirect, isIndirect := errors.AsType[indirectError](in.err); isIndirect {
+		return indirect.reader
+	}
+	return in
+}
+
+// treeDir returns the directory of the tree.
+func (in installation) treeDir() string { return cmp.Or(in.otherTree, in.appBase()) }
 
 // findAppBase is findInstallation for a tree that is the appBase of a Host.
 func findAppBase(m system.Machine, paths []string, earlier installation) installation {

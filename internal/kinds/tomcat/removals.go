@@ -3,8 +3,10 @@ package tomcat
 import (
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/host/vfs"
@@ -15,17 +17,26 @@ import (
 // This file keeps the applications whose removal would do lasting harm to this Tomcat.
 
 // obstacle is why an application is not removed. The zero value is none.
-type obstacle struct{ why, advice string }
+type obstacle struct {
+	why, advice string
+	isPassing   bool // the node ends it by itself, so it is no refusal
+}
 
-// whyStays returns the obstacle to the removal of a WAR, a folder or a link. cluster is the committed tree, or nil.
+// whyStays returns the obstacle to the removal of a file, a folder or a link. cluster is the committed tree, or nil.
 func (in installation) whyStays(p manifest.Path, cluster *manifest.Manifest) obstacle {
-	for _, c := range in.contextsOfStart() {
-		if c.readsApplication(p) && !c.hasOtherForm(p, cluster) {
+	tomcat := in.reader()
+	for _, c := range tomcat.contextsOfStart() {
+		isRead := slices.Contains(c.reads, p) || tomcat.otherTree == "" && c.readsApplication(p)
+		if isRead && !c.hasOtherForm(p, cluster) {
 			return obstacle{
-				why:    fmt.Sprintf("It is not removed, because Tomcat could not start again: %s needs it.", c.declaration),
-				advice: "Remove that Context from server.xml and restart Tomcat, or revert the removal.",
+				why:       fmt.Sprintf("It is not removed, because Tomcat could not start again: %s needs it.", c.declaration),
+				advice:    "Remove that Context from server.xml and restart Tomcat, or revert the removal.",
+				isPassing: tomcat.awaitsLink(c, cluster),
 			}
 		}
+	}
+	if p.Dir() != "" {
+		return obstacle{}
 	}
 
 	if path, err := in.whyLosesDescriptor(folderOf(p)); err != nil {
@@ -35,6 +46,15 @@ func (in installation) whyStays(p manifest.Path, cluster *manifest.Manifest) obs
 		}
 	}
 	return obstacle{}
+}
+
+// awaitsLink reports whether the cluster has another target for a link on the way of a context.
+func (in installation) awaitsLink(c webContext, cluster *manifest.Manifest) bool {
+	return cluster != nil && slices.ContainsFunc(c.reads, func(p manifest.Path) bool {
+		target, err := os.Readlink(filepath.Join(in.treeDir(), string(p)))
+		committed := cluster.Entry(p)
+		return err == nil && committed.Kind == manifest.Symlink && committed.Target != target
+	})
 }
 
 // hasOtherForm reports whether the cluster has a folder in the place of a WAR, or the reverse, and whether the context takes that.
@@ -51,16 +71,12 @@ func (c webContext) hasOtherForm(p manifest.Path, cluster *manifest.Manifest) bo
 }
 
 // Keeps implements artifact.Witness. It may run during a look, so it uses nothing that a look changes.
-func (f *follower) Keeps(p manifest.Path) bool {
-	dir, below := splitFolder(p)
-	if below != "" && below != webXML {
-		return false
-	}
-
+func (f *follower) Keeps(r artifact.Removal) bool {
 	stays, err := vfs.Pass(f.base, "read", func() (bool, error) {
-		tomcat := findAppBase(f.machine(), f.tree.Paths, installation{})
-		if below == "" {
-			return tomcat.whyStays(dir, f.cluster.Load()) != obstacle{}, nil
+		tomcat := f.settings.present()
+		dir, below := splitFolder(r.Path)
+		if below != webXML {
+			return tomcat.whyStays(r.Path, f.cluster.Load()) != obstacle{}, nil
 		}
 
 		// A folder that loses its files in several revisions keeps its web.xml, and so Tomcat keeps its descriptor.
@@ -87,7 +103,7 @@ func (f *follower) addKept(r *artifact.Report, view manifest.View) {
 	isRemoved := func(p manifest.Path) bool { return view.Manifest.Entry(p).Absent() }
 	for _, p := range lists.Filter(slices.Sorted(maps.Keys(removals)), isRemoved) {
 		o, err := vfs.Pass(f.base, "read", func() (obstacle, error) { return tomcat.whyStays(p, view.Manifest), nil }, nil)
-		if err == nil && o != (obstacle{}) {
+		if err == nil && o != (obstacle{}) && !o.isPassing {
 			r.Add(artifact.Item{
 				Path: string(p), State: artifact.Refused, Revision: removals[p], Why: o.why, Advice: o.advice, Cause: o.why + " " + o.advice,
 			})
@@ -95,11 +111,21 @@ func (f *follower) addKept(r *artifact.Report, view manifest.View) {
 	}
 }
 
-// noteRemovals keeps the revisions that have removed links and plain folders from the top of the tree, while the disk has those.
+// readAtStart returns the entries of the tree without which Tomcat cannot start, or none while its files hang.
+func (f *follower) readAtStart() []manifest.Path {
+	tomcat := f.tomcat.reader()
+	contexts, _ := vfs.Pass(f.base, "read", func() ([]webContext, error) { return tomcat.contextsOfStart(), nil }, nil)
+	return slices.Concat(lists.Map(contexts, func(c webContext) []manifest.Path { return c.reads })...)
+}
+
+// noteRemovals keeps the revisions that have removed links and plain folders from the top of the tree,
+// or anything that Tomcat needs for its start, while the disk has those.
 func (f *follower) noteRemovals(facts artifact.Facts, root vfs.FS) {
+	needed := sync.OnceValue(f.readAtStart)
 	for _, c := range facts.Commits {
 		for _, ch := range c.Changes {
-			if ch.Path.Dir() == "" && ch.New.Absent() && f.memory.WARs[ch.Path] == nil {
+			isRemoved := ch.New.Absent() && f.memory.WARs[ch.Path] == nil
+			if isRemoved && (ch.Path.Dir() == "" || slices.Contains(needed(), ch.Path)) {
 				f.removals[ch.Path] = c.Revision
 			}
 		}

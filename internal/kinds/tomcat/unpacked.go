@@ -21,15 +21,20 @@ var _ kind.Unpacking = Gateway{}
 // UnpackedFolders implements kind.Unpacking.
 func (Gateway) UnpackedFolders(m system.Machine, paths []string) func(manifest.Path) bool {
 	dir, _ := lists.Find(paths, filepath.IsAbs)
-	u := &unpacker{machine: m, paths: paths, base: vfs.NewGate(filepath.Dir(dir))}
-	return u.fills
+	base := vfs.NewGate(filepath.Dir(dir))
+	settings := &recentSettings{find: func(earlier installation) installation { return findAppBase(m, paths, earlier) }}
+
+	// It reads the descriptor at each call, because Tomcat may begin to unpack right after that has been written.
+	// While Tomcat's files hang, it reports false, and Tomcat cannot deploy either.
+	return func(dir manifest.Path) bool {
+		fills, _ := vfs.Pass(base, "read", func() (bool, error) { return settings.present().unpacksOtherWAR(dir), nil }, nil)
+		return fills
+	}
 }
 
-// unpacker keeps the settings of a Tomcat until server.xml changes. Safe for concurrent use.
-type unpacker struct {
-	machine system.Machine
-	paths   []string
-	base    *vfs.Gate
+// recentSettings keeps the settings of a Tomcat until server.xml changes. Safe for concurrent use.
+type recentSettings struct {
+	find func(earlier installation) installation
 
 	mu      sync.Mutex
 	tomcat  installation
@@ -37,14 +42,7 @@ type unpacker struct {
 	changed time.Time // of server.xml at that time
 }
 
-// fills reads the descriptor at each call, because Tomcat may begin to unpack right after that has been written.
-// While Tomcat's files hang, it reports false, and Tomcat cannot deploy either.
-func (u *unpacker) fills(dir manifest.Path) bool {
-	fills, _ := vfs.Pass(u.base, "read", func() (bool, error) { return u.present().unpacksOtherWAR(dir), nil }, nil)
-	return fills
-}
-
-func (u *unpacker) present() installation {
+func (u *recentSettings) present() installation {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
@@ -53,7 +51,7 @@ func (u *unpacker) present() installation {
 		maxAge = time.Second
 	}
 	if time.Since(u.foundAt) >= maxAge || !u.tomcat.settingsTime().Equal(u.changed) {
-		u.tomcat = findAppBase(u.machine, u.paths, u.tomcat)
+		u.tomcat = u.find(u.tomcat)
 		u.foundAt, u.changed = time.Now(), u.tomcat.settingsTime()
 	}
 	return u.tomcat

@@ -126,9 +126,10 @@ func (f *follower) WritesFromMemory(p manifest.Path) bool {
 	return f.ledger.WritesFromMemory(p)
 }
 
-// Keeps implements artifact.Witness.
-func (f *follower) Keeps(p manifest.Path) bool {
-	if !deployer.IsSynapse(f.layout.KindOf(p)) {
+// Keeps implements artifact.Witness. The old name of a moved file goes, because the gateway would refuse the new one beside it.
+func (f *follower) Keeps(r artifact.Removal) bool {
+	p := r.Path
+	if !r.IsFile || r.IsMoved || !deployer.IsSynapse(f.layout.KindOf(p)) {
 		return false
 	}
 	f.mu.Lock()
