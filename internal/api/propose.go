@@ -113,6 +113,9 @@ func (p *proposal) receive(ctx context.Context) error {
 	if err := p.refuseNewVersions(); err != nil {
 		return err
 	}
+	if err := p.refuseOutranking(); err != nil {
+		return err
+	}
 	return p.haveContent(ctx)
 }
 

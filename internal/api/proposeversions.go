@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/kinds/artifact/wire"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -33,6 +34,43 @@ func (p *proposal) refuseNewVersions() error {
 		}
 	}
 	return nil
+}
+
+// refuseOutranking fails for a version for which a gateway would delete an earlier one that its settings need.
+func (p *proposal) refuseOutranking() error {
+	gateway, hasVersions := kinds.Named(p.tree.Config.Preset).(kind.Versioning)
+	if !hasVersions {
+		return nil
+	}
+
+	view, _ := p.of.cfg.Log.View(p.header.GetTree())
+	for _, m := range p.of.cfg.Log.Members() {
+		said := wire.Decode(p.artifactsOf(m)).Versions
+		if said == nil {
+			continue
+		}
+		if later, pinned := findOutranking(gateway, said.Pinned(), view.Manifest, p.changes); later != "" {
+			return invalid("for %s, the gateway of %s would delete %s, which a docBase or a link names: "+
+				"release it under that name, or first change the Context or the link", text.Path(string(later)), m.Name, text.Path(string(pinned)))
+		}
+	}
+	return nil
+}
+
+// findOutranking returns a version that some changes add to a tree, with a pinned one that it outranks. Or it returns "".
+func findOutranking(
+	gateway kind.Versioning, pinned []manifest.Path, files *manifest.Manifest, changes []manifest.Change,
+) (later, earlier manifest.Path) {
+	for _, c := range changes {
+		isDeployable := gateway.HasVersion(c.Path) || c.Path.Dir() == "" && c.New.Kind != manifest.File
+		if !isDeployable || c.New.Absent() || !files.Entry(c.Path).Absent() {
+			continue
+		}
+		if earlier, found := lists.Find(pinned, func(p manifest.Path) bool { return gateway.Outranks(c.Path, p) }); found {
+			return c.Path, earlier
+		}
+	}
+	return "", ""
 }
 
 // mayHaveGateway reports whether a member may have one for the tree. The record also knows those that this node has not heard.

@@ -1,6 +1,11 @@
 package artifact
 
-import "github.com/gatesync/gatesync/manifest"
+import (
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/manifest"
+)
 
 // This file has the values for a gateway that runs several versions of an application at once.
 
@@ -16,7 +21,13 @@ type Versions struct {
 	// Obstacle says why it can take none, and what to do. It is "" if it can.
 	Obstacle string
 	// Configured has the applications with settings outside of the tree, which a version would lack. They are named by Unit.Application.
+	// It also has the name of each version that the gateway would delete for a later one, although it needs it: see Pinned.
 	Configured []string
 	// Retires is set if its node leaves a deleted earlier version to it. That may be so despite an Obstacle.
 	Retires bool
+}
+
+// Pinned returns the versions that no other one may outrank. Unlike the name of an application, theirs have no slash.
+func (v Versions) Pinned() []manifest.Path {
+	return lists.Collect(v.Configured, func(name string) (manifest.Path, bool) { return manifest.Path(name), !strings.Contains(name, "/") })
 }

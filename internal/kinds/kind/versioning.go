@@ -12,6 +12,8 @@ type Versioning interface {
 	VersionsOf(file manifest.Path, files *manifest.Manifest) []manifest.Path
 	// ApplicationOf returns the name that all versions of a file share, or "" if it has no versions.
 	ApplicationOf(file manifest.Path) string
+	// Outranks reports whether a file or a folder is a later version of the same application as another one.
+	Outranks(later, earlier manifest.Path) bool
 	// HasVersion reports whether the name of a file has one.
 	HasVersion(file manifest.Path) bool
 }

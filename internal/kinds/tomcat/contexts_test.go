@@ -80,6 +80,9 @@ func TestEachWayToAWARKeepsItsName(t *testing.T) {
 		if got := slices.Contains(report.Versions.Configured, "/shop/"); got != c.isPinned {
 			t.Errorf("%s: a new version is refused: %t, want %t", name, got, c.isPinned)
 		}
+		if got := report.Versions.Pinned(); slices.Contains(got, "shop") != c.isPinned {
+			t.Errorf("%s: %q are pinned, want shop among them: %t", name, got, c.isPinned)
+		}
 		if got := report.Of("shop##2.war", manifest.Digest{}); (got.State == artifact.Refused) != c.isPinned {
 			t.Errorf("%s: a version with the operator's own name is %s (%s), want it refused: %t", name, got.State, got.Why, c.isPinned)
 		}

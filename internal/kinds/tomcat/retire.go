@@ -95,24 +95,34 @@ func (in installation) pinsOf(contexts []webContext) pins {
 // whyHarms says which context loses its files if Tomcat runs a version, or returns "".
 func (all pins) whyHarms(p manifest.Path) string {
 	for _, pinned := range slices.Sorted(maps.Keys(all)) {
-		if applicationOf(pinned) == applicationOf(p) && versionOf(pinned) < versionOf(p) {
+		if (Gateway{}).Outranks(p, pinned) {
 			return fmt.Sprintf("Tomcat deletes %q for this later version, although %s needs it.", pinned, all[pinned])
 		}
 	}
 	return ""
 }
 
+// presentPins returns none if this Tomcat deletes no earlier version. It may do that although it takes no --new-version.
+func (f *follower) presentPins(now time.Time) pins {
+	if deletesVersions := f.tomcat.err == nil && isTrue(f.tomcat.host.UndeployOld); !deletesVersions {
+		return nil
+	}
+	_ = f.readContexts(now) // after an error, the last result counts
+	return f.pins
+}
+
+// pinnedNames returns artifact.Versions.Pinned.
+func (f *follower) pinnedNames(now time.Time) []string {
+	return lists.Map(slices.Sorted(maps.Keys(f.presentPins(now))), func(p manifest.Path) string { return string(p) })
+}
+
 // noteHarm marks the versions for which Tomcat deletes a file that a context needs. Their names may be the operator's own.
 func (f *follower) noteHarm(now time.Time) {
-	deletesVersions := f.tomcat.err == nil && isTrue(f.tomcat.host.UndeployOld)
-	if deletesVersions {
-		_ = f.readContexts(now) // after an error, the last result counts
-	}
-
+	pinned := f.presentPins(now)
 	for p, app := range f.memory.WARs {
 		app.whyHarms = ""
-		if deletesVersions && !app.isGone() {
-			app.whyHarms = f.pins.whyHarms(p)
+		if !app.isGone() {
+			app.whyHarms = pinned.whyHarms(p)
 		}
 	}
 }
@@ -134,7 +144,7 @@ func (f *follower) readVersions(now time.Time) *artifact.Versions {
 	switch err := f.readContexts(now); {
 	case err != nil:
 		return &artifact.Versions{Obstacle: "Tomcat's settings cannot be read: " + err.Error(), Retires: true}
-	case len(f.configured) > artifact.MaxLacks:
+	case len(f.configured)+len(f.pins) > artifact.MaxLacks:
 		return &artifact.Versions{Obstacle: "too many applications have a Context in Tomcat's conf", Retires: true}
 	}
 	return &artifact.Versions{Configured: f.configured, Retires: true}
@@ -194,6 +204,7 @@ func (f *follower) Judge(d artifact.Difference) artifact.Verdict {
 // noteRetirement renews what Retires and Judge say, and marks the WARs that are left to Tomcat.
 func (f *follower) noteRetirement(facts artifact.Facts) {
 	f.versions = f.readVersions(facts.Now)
+	f.versions.Configured = slices.Concat(f.pinnedNames(facts.Now), f.versions.Configured)
 	f.memory.Retires = f.versions.Retires
 	committed := facts.View.Manifest
 	if committed == nil {

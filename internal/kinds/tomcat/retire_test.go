@@ -73,7 +73,7 @@ func TestAContextInConfIsReported(t *testing.T) {
 	write(t, s.base+"/conf/Catalina/localhost/shop#v2.xml", "<Context/>")
 	write(t, s.base+"/conf/Catalina/localhost/context.xml.default", "<Context/>")
 
-	if got := s.lookAt("", nil).Versions.Configured; !slices.Equal(got, []string{"/", "/site/", "/shop/v2/"}) {
+	if got := s.lookAt("", nil).Versions.Configured; !slices.Equal(got, []string{"site", "/", "/site/", "/shop/v2/"}) {
 		t.Errorf("got %v", got)
 	}
 }

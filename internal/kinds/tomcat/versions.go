@@ -59,6 +59,11 @@ func (Gateway) ApplicationOf(file manifest.Path) string {
 	return applicationOf(file)
 }
 
+// Outranks implements kind.Versioning.
+func (Gateway) Outranks(later, earlier manifest.Path) bool {
+	return applicationOf(later) == applicationOf(earlier) && versionOf(later) > versionOf(earlier)
+}
+
 // HasVersion implements kind.Versioning.
 func (Gateway) HasVersion(file manifest.Path) bool {
 	return isWAR(file) && strings.Contains(string(file), versionMark)
