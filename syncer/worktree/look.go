@@ -39,7 +39,16 @@ func (t *Tree) Look(ctx context.Context, root vfs.FS, at loop.LookAt, big bool, 
 	if later {
 		return obs, true
 	}
+	if t.cfg.Rewritten != nil && !isShared && isRewritten(obs, at.Was) {
+		t.cfg.Rewritten(at.Path, obs.Stamp.MTime)
+	}
 	return t.withAuthor(root, at, obs, isShared), false
+}
+
+// isRewritten reports whether a file is known to have another modification time than its ancestor.
+func isRewritten(obs loop.Observation, was loop.Ancestor) bool {
+	areFiles := obs.Result == loop.Seen && obs.Entry.Kind == manifest.File && was.Entry.Kind == manifest.File
+	return areFiles && was.Stamp.MTime != 0 && obs.Stamp.MTime != was.Stamp.MTime
 }
 
 func (t *Tree) lookAt(ctx context.Context, root vfs.FS, at loop.LookAt, big bool, into PutContent) (obs loop.Observation, later bool) {

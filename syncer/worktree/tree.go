@@ -77,6 +77,9 @@ type Config struct {
 	Ignore   *manifest.Ignore
 	ModeMask uint32 // permission bits that are replicated; 0: DefaultModeMask
 	Reserve  int64  // bytes that stay free on the root's file system
+	// Rewritten is told about each look that finds a file which a program of this machine has written again,
+	// also with the same content. It may be nil.
+	Rewritten func(p manifest.Path, mtime int64)
 	// HasOtherWAR reports whether the gateway fills a folder at the top of the tree from a WAR that is not beside it. It may be nil.
 	HasOtherWAR func(manifest.Path) bool
 	// OpenDocuments lets a whole XML document be read and replaced although a program keeps it open for writing.

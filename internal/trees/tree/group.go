@@ -85,8 +85,9 @@ type Node struct {
 	// got them yet. It may be nil.
 	Newest func() (config.Config, *pb.ClusterRules)
 
-	gates    *sync.Map // see release.Config.Shared
-	unpacked *sync.Map // see worktree.Reinstalls
+	gates     *sync.Map // see release.Config.Shared
+	unpacked  *sync.Map // see worktree.Reinstalls
+	refreshes *ownRefreshes
 }
 
 // Group has the supervisors of a node's trees.
@@ -102,6 +103,7 @@ type Group struct {
 
 // NewGroup returns a Group without trees.
 func NewGroup(n Node) *Group {
+	n.refreshes = &ownRefreshes{byTree: map[string]map[manifest.Path]ownRefresh{}}
 	n.gates, n.unpacked = new(sync.Map), new(sync.Map)
 	return &Group{node: n, added: await.NewSignal()}
 }

@@ -242,6 +242,7 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 	if gateway, unpacks := kinds.Named(t.Preset).(kind.Unpacking); unpacks {
 		w.HasOtherWAR = gateway.UnpackedFolders(system.Machine{Proc: n.Host.Proc()}, []string{t.Link, t.Path})
 	}
+	w.Rewritten = n.refreshNoter(t)
 	if manifest.Refuses(t.Preset) {
 		w.Earlier = (&versionHistory{tree: t.Name, log: n.Log, of: map[manifest.Path][]manifest.Entry{}}).Earlier
 	}

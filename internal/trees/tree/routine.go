@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/base/lists"
-	"github.com/gatesync/gatesync/internal/kinds"
 	"github.com/gatesync/gatesync/internal/rollout/takeback"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -33,21 +31,6 @@ func (n *Node) routineFiles(t config.Tree) func(manifest.Path) bool {
 		inTreeOfCertificates := t.Hooks.SharedWith != ""
 		return isNamed || inTreeOfCertificates || belongsToCertificate(p) || isPasswordFile(p)
 	}
-}
-
-// refreshedPatterns returns kind.Traits.Refreshed of the gateway that reads a tree.
-func (n *Node) refreshedPatterns(t config.Tree) []string {
-	sharesHooks := func(other config.Tree) bool { return other.Name == t.Hooks.SharedWith }
-	if main, isConnected := lists.Find(n.Trees.Wanted(), sharesHooks); isConnected {
-		t = main
-	}
-	return kinds.TraitsOf(t.Preset).Refreshed
-}
-
-// refreshedFiles returns loop.Config.Refreshed.
-func (n *Node) refreshedFiles(t config.Tree) *manifest.Ignore {
-	files, _ := manifest.NewIgnore("", n.refreshedPatterns(t)) // the patterns are constants
-	return files
 }
 
 // belongsToCertificate judges a file by its name.
