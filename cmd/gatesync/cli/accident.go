@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -35,7 +34,11 @@ func (a *app) withOwnDaemon(ctx context.Context, r restoring, fn nodeFunc) error
 
 // findAccidents returns the accidents that a restore ends.
 func (a *app) findAccidents(ctx context.Context, r restoring, req *pb.ResolveRequest) (found []client.Accident, err error) {
-	held, _ := r.holder.Held(ctx, &pb.HeldRequest{Look: true}) // the restore meets the same obstacle, and explains it
+	held, err := r.holder.Held(ctx, &pb.HeldRequest{Look: true})
+	if err != nil {
+		return nil, err
+	}
+
 	paths := lists.Map(req.GetPaths(), func(p []byte) manifest.Path { return manifest.Path(p) })
 	items := lists.Filter(held.GetItems(), func(it *pb.HeldItem) bool {
 		isInTree := req.GetTree() == "" || it.GetTree() == req.GetTree()
@@ -52,41 +55,24 @@ func (a *app) findAccidents(ctx context.Context, r restoring, req *pb.ResolveReq
 	return found, err
 }
 
-// undoAccidents commits their files, and waits for the gateways. It returns how many files are back.
-func (a *app) undoAccidents(ctx context.Context, r restoring, accidents []client.Accident) (files int, err error) {
-	for _, accident := range accidents {
-		err := a.withOwnDaemon(ctx, r, func(ctx context.Context, own pb.LocalClient) error {
-			n, err := a.undoAccident(ctx, a.client(own), accident)
-			files += n
-			return err
-		})
-		if err != nil {
-			return files, err
-		}
-	}
-	return files, nil
-}
-
-func (a *app) undoAccident(ctx context.Context, daemon client.Client, accident client.Accident) (files int, err error) {
-	how := client.CommitOptions{Author: a.person(), Wait: "live", Timeout: accidentTimeout, OnlyChanged: true}
-	done, err := daemon.Commit(ctx, daemon.Undo(accident), how)
-	if err != nil {
-		return 0, accident.Unfinished(err)
-	}
-	if done.Revision == 0 { // another writer has brought them back
-		return 0, nil
+// undoAccidents is client.Client.Restore. It prints the new revisions, and returns how many files are back.
+func (a *app) undoAccidents(ctx context.Context, r restoring, accidents []client.Accident, endHold func() error) (files int, err error) {
+	if len(accidents) == 0 { // so this node needs no daemon
+		return 0, endHold()
 	}
 
-	files = len(client.Accident{Lost: done.Changes}.Files())
-	fmt.Fprintf(a.textOut(), "revision %d brings back %s that %s had deleted on all nodes\n",
-		done.Revision, text.Plural(files, "file"), accident.Revisions())
+	var done []client.Recovery
+	err = a.withOwnDaemon(ctx, r, func(ctx context.Context, own pb.LocalClient) error {
+		how := client.CommitOptions{Author: a.person(), Wait: "live", Timeout: accidentTimeout}
+		done, err = a.client(own).Restore(ctx, accidents, how, endHold)
+		return err
+	})
 
-	at, err := daemon.AwaitNodes(ctx, accident.Tree, done.Revision, how)
-	if err != nil {
-		return files, err
+	for _, back := range done {
+		n := len(client.Accident{Lost: back.Changes}.Files())
+		fmt.Fprintf(a.textOut(), "revision %d brings back %s that %s had deleted on all nodes\n",
+			back.Revision, text.Plural(n, "file"), back.Accident.Revisions())
+		files += n
 	}
-	if err := at.Err(done.Revision, how); !errors.Is(err, client.ErrHeld) { // a restore may leave other changes held
-		return files, err
-	}
-	return files, nil
+	return files, err
 }

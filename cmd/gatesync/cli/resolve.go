@@ -125,8 +125,18 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 					return err
 				}
 			}
-			res, err := c.Resolve(ctx, req)
-			if err != nil {
+			var res *pb.ResolveResponse
+			decide := func() (err error) {
+				res, err = c.Resolve(ctx, req)
+				return err
+			}
+			broughtBack := 0
+			if dryRun {
+				err = decide()
+			} else {
+				broughtBack, err = a.undoAccidents(ctx, restore, accidents, decide)
+			}
+			if res == nil {
 				return err
 			}
 			if res.GetResolved() > 0 || len(res.GetAffected()) > 0 {
@@ -139,10 +149,6 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 			if on.all { // the second line points to the other nodes, which get the command too
 				res.Note, _, _ = strings.Cut(res.GetNote(), "\n")
 			}
-			if res.GetResolved() == 0 {
-				accidents = nil
-			}
-			broughtBack, err := a.undoAccidents(ctx, restore, accidents)
 			return errors.Join(a.showResolved(res, verb, done, broughtBack), err)
 		})
 	}

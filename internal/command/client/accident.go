@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -196,8 +197,8 @@ func unversionedOf(p manifest.Path) unversioned {
 	return unversioned{string(p.Dir()), name, path.Ext(string(p))}
 }
 
-// Undo returns the edit that brings the files of an accident back. It leaves a path alone that has another entry by now.
-func (c Client) Undo(a Accident) Edit {
+// undo returns the edit that brings the files of an accident back. It leaves a path alone that has another entry by now.
+func (c Client) undo(a Accident) Edit {
 	plan := func(ctx context.Context) ([]manifest.Committed, error) {
 		now, err := c.readReplicated(ctx, a.Tree, 0)
 		if err != nil {
@@ -215,8 +216,41 @@ func (c Client) Undo(a Accident) Edit {
 	return Edit{Tree: a.Tree, Summary: summary, rollout: Rollout{AtOnce: true, undoes: true}, plan: plan}
 }
 
-// Unfinished explains an error of Undo, after the held part has been restored.
-func (a Accident) Unfinished(err error) error {
-	return fmt.Errorf("the held files are back, but all nodes still lack %s of %s, which `gatesync revert` can undo: %w",
-		text.Plural(len(a.Files()), "file"), a.Revisions(), err)
+// Recovery is the revision that has brought the files of an Accident back, and how far it has come.
+type Recovery struct {
+	Accident Accident
+	Result
+	Reached Replication
+}
+
+// Restore undoes some accidents, calls endHold for their held part, and waits for the gateways.
+// The hold ends last, because only it leads to an accident: after a failure, another restore finds what is left.
+// It also returns the recoveries that were committed before an error.
+func (c Client) Restore(ctx context.Context, accidents []Accident, how CommitOptions, endHold func() error) (done []Recovery, err error) {
+	how.OnlyChanged = true
+	for _, a := range accidents {
+		res, err := c.Commit(ctx, c.undo(a), how)
+		if err != nil {
+			return done, fmt.Errorf("%s that all nodes have lost in %s cannot be brought back, so the hold stays: %w",
+				text.Plural(len(a.Files()), "file"), a.Revisions(), err)
+		}
+		if res.Revision != 0 { // otherwise another writer has brought them back
+			done = append(done, Recovery{Accident: a, Result: res})
+		}
+	}
+
+	if err := endHold(); err != nil {
+		return done, err
+	}
+
+	for i := range done {
+		r := &done[i]
+		if r.Reached, err = c.AwaitNodes(ctx, r.Accident.Tree, r.Revision, how); err != nil {
+			return done, err
+		}
+		if err := r.Reached.Err(r.Revision, how); err != nil && !errors.Is(err, ErrHeld) { // a restore may leave other changes held
+			return done, errors.Join(append([]error{err}, lists.Map(r.Reached.Why, errors.New)...)...)
+		}
+	}
+	return done, nil
 }

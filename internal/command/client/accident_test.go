@@ -1,11 +1,17 @@
 package client
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"testing"
+	"time"
+
+	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func fileWith(content string) manifest.Entry {
@@ -50,6 +56,34 @@ func TestAnAccidentHasOnlyWhatItsNodeHasLost(t *testing.T) {
 		got := lists.Map(accident.Lost, func(ch manifest.Committed) manifest.Path { return ch.Path })
 		if !slices.Equal(got, c.want) || accident.Revisions() != c.revisions {
 			t.Errorf("below %q, it has %q of %s, want %q of %s", c.paths, got, accident.Revisions(), c.want, c.revisions)
+		}
+	}
+}
+
+var errUnreachable = errors.New("the daemon is unreachable")
+
+// unreachable is a connection on which each call fails.
+type unreachable struct{}
+
+func (unreachable) Invoke(context.Context, string, any, any, ...grpc.CallOption) error {
+	return errUnreachable
+}
+
+func (unreachable) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
+	return nil, errUnreachable
+}
+
+func TestTheHoldStaysUntilItsAccidentIsUndone(t *testing.T) {
+	c := Client{LocalClient: pb.NewLocalClient(unreachable{}), Notice: func(string) {}}
+	lost := Accident{Tree: "server", Lost: []manifest.Committed{{Path: "a.xml", New: fileWith("a")}}}
+	for _, accidents := range [][]Accident{nil, {lost}} {
+		hasEnded := false
+		_, err := c.Restore(t.Context(), accidents, CommitOptions{Timeout: time.Second}, func() error {
+			hasEnded = true
+			return nil
+		})
+		if want := len(accidents) == 0; hasEnded != want || (err == nil) != want {
+			t.Errorf("with %d accidents, the hold has ended: %t, and the error is %v", len(accidents), hasEnded, err)
 		}
 	}
 }

@@ -35,18 +35,24 @@ type decision struct {
 
 // carryOut gives the daemon the decision, and reports what has become of it.
 func (d decision) carryOut(ctx context.Context) (Result, error) {
-	answer, err := d.resolve(ctx)
+	how := forLiveNodes()
+	how.Author = d.user
+	var answer *pb.ResolveResponse
+	recoveries, err := d.self.Restore(ctx, d.accidents, how, func() (err error) {
+		answer, err = d.resolve(ctx)
+		return err
+	})
 	if err != nil {
 		return Result{}, err
 	}
-	if answer.GetResolved() == 0 && len(answer.GetAgain()) == 0 {
+	if answer.GetResolved() == 0 && len(answer.GetAgain()) == 0 && len(recoveries) == 0 {
 		why := cmp.Or(answer.GetNote(), "No file can be retried, and no hook has failed.")
 		return Result{Text: "Nothing was done on " + text.Name(d.node) + ".", Doubts: []string{why}}, nil
 	}
 
 	res := Result{Text: d.describe(answer), Doubts: answer.GetHints()}
 	if d.verb == "restore" || answer.GetResolved() == 0 { // the daemon has waited for its own gateway
-		return d.undoAccidents(ctx, res)
+		return withRecoveries(res, recoveries), nil
 	}
 
 	doubts, err := d.awaitOthers(ctx)
@@ -54,27 +60,16 @@ func (d decision) carryOut(ctx context.Context) (Result, error) {
 	return res, err
 }
 
-// undoAccidents commits the files that all nodes have lost, waits for the gateways, and adds that to the result.
-func (d decision) undoAccidents(ctx context.Context, res Result) (Result, error) {
-	how := forLiveNodes()
-	how.Author, how.OnlyChanged = d.user, true
-	for _, a := range d.accidents {
-		done, err := d.self.Commit(ctx, d.self.Undo(a), how)
-		if err != nil {
-			return Result{}, a.Unfinished(err)
+// withRecoveries adds to a result the files that all nodes had lost.
+func withRecoveries(res Result, recoveries []client.Recovery) Result {
+	for _, r := range recoveries {
+		res.Text += fmt.Sprintf(" Revision %d has brought %s back on all nodes.", r.Revision, tallyOf(r.Changes))
+		res.Doubts, res.Revision = append(res.Doubts, doubtsOf(r.Reached)...), uint64(r.Revision)
+		if len(r.Reached.Held) > 0 {
+			res.Doubts = append(res.Doubts, "Changes are held: "+strings.Join(r.Reached.Held, "; "))
 		}
-		if done.Revision == 0 { // another writer has brought them back
-			continue
-		}
-
-		doubts, err := awaitGateways(ctx, d.self, a.Tree, done.Revision, how)
-		if err != nil {
-			return Result{}, err
-		}
-		res.Text += fmt.Sprintf(" Revision %d has brought %s back on all nodes.", done.Revision, tallyOf(done.Changes))
-		res.Doubts, res.Revision = append(res.Doubts, doubts...), uint64(done.Revision)
 	}
-	return res, nil
+	return res
 }
 
 // resolve sends the named paths of each tree, and returns the sum of the answers.
