@@ -11,7 +11,7 @@ import (
 // Otherwise the gateway would remove them with it, and the node would propose that deletion.
 
 // leaveUnpacked keeps the log out of a folder that the gateway fills from a WAR elsewhere, and reports whether w lies in one.
-// The gateway will not remove that folder, so a committed entry is held instead of waiting.
+// The gateway will not remove that folder, so a committed entry that the disk lacks is held instead of waiting.
 func (l *Loop) leaveUnpacked(w *work, s sides) bool {
 	if !w.seen() || !w.obs.InOtherWAR {
 		return false
@@ -21,7 +21,8 @@ func (l *Loop) leaveUnpacked(w *work, s sides) bool {
 	if !s.ancestor.Entry.Absent() {
 		l.agree(w, Ancestor{}, false)
 	}
-	if s.committed.Entry.Absent() {
+	hasContent := s.disk.Kind == s.committed.Entry.Kind && s.disk.Digest == s.committed.Entry.Digest
+	if s.committed.Entry.Absent() || hasContent {
 		l.forget(w.path)
 		l.finish(w)
 		return true

@@ -92,12 +92,20 @@ func TestTheLogStaysOutOfAFolderThatTheGatewayFillsFromElsewhere(t *testing.T) {
 	a := newTomcatNode(t)
 	a.unpacked, a.hasOtherWAR = "ROOT", true
 
-	a.receive(a.put("ROOT"), a.put("ROOT/index.html"))
+	a.text = map[manifest.Path]string{"ROOT/index.html": "of the cluster"}
+	differing := a.put("ROOT/index.html")
+	a.text["ROOT/index.html"] = "of the WAR"
+	a.receive(a.put("ROOT"), a.put("ROOT/equal.html"), differing)
+	for _, p := range []manifest.Path{"ROOT", "ROOT/equal.html"} {
+		if _, isHeld := a.loop.notes.get(p); isHeld {
+			t.Errorf("%s is held although it equals the cluster's", p)
+		}
+	}
 	if note := a.loop.notes.at("ROOT/index.html"); note.Guard != GuardUnpacked || a.loop.works.len() > 0 {
 		t.Errorf("the file has the note %v, and %d paths wait; want it held, and no wait", note, a.loop.works.len())
 	}
 
-	a.receive(manifest.Committed{Path: "ROOT/index.html"}, manifest.Committed{Path: "ROOT"})
+	a.receive(manifest.Committed{Path: "ROOT/equal.html"}, manifest.Committed{Path: "ROOT/index.html"}, manifest.Committed{Path: "ROOT"})
 	if _, isHeld := a.loop.notes.get("ROOT/index.html"); isHeld || len(a.applied) > 0 {
 		t.Errorf("after the removal, the file is held: %t, and the node has changed %v; want neither", isHeld, a.applied)
 	}
