@@ -169,6 +169,34 @@ func TestTheStockPollUndoesTheEditsOfTomcat(t *testing.T) {
 	}
 }
 
+func TestPollUndoesOnlyWhatAnEarlierOneHasSet(t *testing.T) {
+	serverXML := func(attributes string) string {
+		return "<Server><Service><Engine><Host name='a'" + attributes + "/></Engine></Service></Server>"
+	}
+	const (
+		short, fails, skips = ` backgroundProcessorDelay="1"`, ` failCtxIfServletStartFails="true"`, ` deployIgnore="\.gatesync"`
+		undeploys           = ` undeployOldVersions="true"`
+		plain, timed        = "<Context/>", `<Context backgroundProcessorDelay="10"/>`
+	)
+
+	for _, c := range []struct{ poll, host, context, wantHost, wantContext string }{
+		{"10s", fails + skips, timed, fails + skips, timed},
+		{"10s", short + fails + skips, timed, fails, plain},
+		{"1s", short + fails + skips, plain, short + skips, timed},
+		{"1s", short + fails + skips, timed, short + fails + skips, timed},
+		{"1s", short + fails + skips + undeploys, plain, short + fails + skips + undeploys, timed},
+		{"1s", fails, plain, fails + short + skips, timed},
+	} {
+		n := installTunable(t, "", map[string]string{
+			"conf/server.xml": serverXML(c.host), "conf/server.xml.before-poll": serverXML(""),
+			"conf/context.xml": c.context, "conf/context.xml.before-poll": plain,
+		})
+		n.must("init", "--poll", c.poll)
+		n.expect("conf/server.xml", serverXML(c.wantHost))
+		n.expect("conf/context.xml", c.wantContext)
+	}
+}
+
 func TestWithoutPollDoctorGivesTheCommand(t *testing.T) {
 	for product, files := range map[string][2]string{"API Manager v2.6.0": {carbonFile, stockCarbon}, "": {
 		"conf/server.xml", "<Server><Service><Engine><Host/></Engine></Service></Server>",

@@ -66,18 +66,41 @@ func (f facts) tuning(file string, serverXML []byte, poll time.Duration, unit st
 
 	// The contexts come first, so that no failure leaves them with the short poll.
 	defaults := filepath.Join(f.base, "conf", "context.xml")
-	edit, err := f.editContexts(defaults, file, tuning.Poll)
+	was := f.earlierTuning(defaults)
+	edit, err := f.editContexts(defaults, file, tuning.Poll, was)
 	if isUnseen := f.isAssumed && errors.Is(err, fs.ErrPermission); err != nil && !isUnseen {
 		return kind.Tuning{}, fmt.Errorf("--poll: %s cannot be edited: %w", defaults, err)
 	}
 	tuning.Add(edit)
 
-	edit, err = f.editHosts(file, serverXML, tuning.Poll)
+	edit, err = f.editHosts(file, serverXML, tuning.Poll, was)
 	if err != nil {
 		return kind.Tuning{}, fmt.Errorf("--poll: %s cannot be edited: %w", file, err)
 	}
 	tuning.Add(edit)
 	return tuning, nil
+}
+
+// earlierTuning says which edits of an earlier --poll the files may still have. All other values are the operator's.
+type earlierTuning struct {
+	isShort bool
+	// isOfVersion17 is set if the poll is short without a timer in context.xml. That version also set failCtxIfServletStartFails.
+	isOfVersion17 bool
+}
+
+func (f facts) earlierTuning(contextXML string) earlierTuning {
+	isShort := slices.ContainsFunc(f.conf.allHosts(), func(h virtualHost) bool { return f.hasTree(h) && h.poll() < stockPoll })
+
+	content, err := os.ReadFile(contextXML)
+	lacksTimer := errors.Is(err, fs.ErrNotExist)
+	if root, err := xmledit.Parse(content); err == nil {
+		lacksTimer = root.Attribute(delayAttribute) == ""
+	}
+	return earlierTuning{isShort: isShort, isOfVersion17: isShort && lacksTimer}
+}
+
+func (f facts) hasTree(h virtualHost) bool {
+	return isOneOf(system.Absolute(f.base, h.AppBase), []string{f.appBase})
 }
 
 // changes reports whether some edits change an attribute.
@@ -147,7 +170,7 @@ func (s *settingsFile) edit() kind.FileEdit {
 
 // editContexts gives all contexts the timer that they have had from the Engine. Otherwise each poll of their Host would also do their
 // chores, and expiring sessions loads each stored one. Unlike a setting of the Manager, this also holds for an application's own Manager.
-func (f facts) editContexts(path, model string, poll kind.Poll) (kind.FileEdit, error) {
+func (f facts) editContexts(path, model string, poll kind.Poll, was earlierTuning) (kind.FileEdit, error) {
 	const blank = "<Context/>\n"
 	content, err := os.ReadFile(path)
 	isNew := errors.Is(err, fs.ErrNotExist)
@@ -177,6 +200,7 @@ func (f facts) editContexts(path, model string, poll kind.Poll) (kind.FileEdit, 
 	switch isOwnFile := string(content) == `<Context `+delayAttribute+`="`+delay+`"/>`+"\n"; {
 	case poll.IsShort():
 		file.set(file.root, delayAttribute, withDelay(file.root.Attribute(delayAttribute)))
+	case !was.isShort:
 	case isOwnFile: // it stays, because a running Tomcat would undeploy all applications without it
 		file.set(file.root, delayAttribute, "")
 	default:
@@ -186,7 +210,7 @@ func (f facts) editContexts(path, model string, poll kind.Poll) (kind.FileEdit, 
 }
 
 // editHosts gives the hosts of the tree a poll. It leaves the Engine alone, because that also times the other hosts.
-func (f facts) editHosts(path string, serverXML []byte, poll kind.Poll) (kind.FileEdit, error) {
+func (f facts) editHosts(path string, serverXML []byte, poll kind.Poll, was earlierTuning) (kind.FileEdit, error) {
 	file, err := openSettings(path, serverXML)
 	if err != nil {
 		return kind.FileEdit{}, err
@@ -197,12 +221,18 @@ func (f facts) editHosts(path string, serverXML []byte, poll kind.Poll) (kind.Fi
 	}
 
 	for i, host := range hosts {
-		switch {
-		case !isOneOf(system.Absolute(f.base, host.AppBase), []string{f.appBase}):
-		case poll.IsShort():
-			file.shorten(elements[i], host, poll.Every)
-		default:
-			file.restore(elements[i], host)
+		if !f.hasTree(host) {
+			continue
+		}
+
+		e := elements[i]
+		if poll.IsShort() {
+			file.shorten(e, host, poll.Every)
+		} else if host.poll() != stockPoll {
+			file.restore(e, host)
+		}
+		if was.isOfVersion17 && !isTrue(host.UndeployOld) { // only a release without turns needs it
+			file.undo(e, file.earlierHosts(e), "failCtxIfServletStartFails", func(string) string { return "true" })
 		}
 	}
 	return file.edit(), nil
@@ -221,26 +251,28 @@ func (s *settingsFile) shorten(e *xmledit.Element, host virtualHost, poll time.D
 	}
 }
 
-// restore gives a Host the stock poll, and takes back what an earlier --poll has set with its own.
-func (s *settingsFile) restore(e *xmledit.Element, host virtualHost) {
-	var earlier []*xmledit.Element
+// earlierHosts returns a Host as it was before each earlier edit.
+func (s *settingsFile) earlierHosts(e *xmledit.Element) (earlier []*xmledit.Element) {
+	isSame := func(other *xmledit.Element) bool { return other.Attribute("name") == e.Attribute("name") }
 	for _, server := range s.copies {
-		isSame := func(other *xmledit.Element) bool { return other.Attribute("name") == e.Attribute("name") }
 		earlier = append(earlier, lists.Filter(hostsIn(server), isSame)...)
 	}
+	return earlier
+}
 
+// restore gives the stock poll to a Host that has another one, and takes back what an earlier --poll has set with that.
+func (s *settingsFile) restore(e *xmledit.Element, host virtualHost) {
+	earlier := s.earlierHosts(e)
 	hadStockDelay := func(was *xmledit.Element) bool { return was.Attribute(delayAttribute) == secondsOf(stockPoll) }
-	switch ofEngine := (virtualHost{engineDelay: host.engineDelay}).poll(); {
-	case host.poll() == stockPoll:
-	case ofEngine != stockPoll, slices.ContainsFunc(earlier, hadStockDelay):
+	ofEngine := virtualHost{engineDelay: host.engineDelay}.poll()
+	if ofEngine != stockPoll || slices.ContainsFunc(earlier, hadStockDelay) {
 		s.set(e, delayAttribute, secondsOf(stockPoll))
-	default:
+	} else {
 		s.set(e, delayAttribute, "")
 	}
 
-	s.undo(e, earlier, ignoreAttribute, withMarker)
-	if !isTrue(host.UndeployOld) { // --poll of version 1.7.0 has set it, and only a release without turns needs it
-		s.undo(e, earlier, "failCtxIfServletStartFails", func(string) string { return "true" })
+	if host.poll() < stockPoll {
+		s.undo(e, earlier, ignoreAttribute, withMarker)
 	}
 }
 
