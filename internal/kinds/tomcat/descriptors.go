@@ -90,23 +90,28 @@ func (d *descriptor) read(path string) error {
 	return nil
 }
 
-func (d *descriptor) write(path string) error {
+func (d *descriptor) attributes() atomicfile.Attributes {
+	return atomicfile.Attributes{Mode: d.Mode, Owner: d.Owner, Extended: d.Extended}
+}
+
+// write makes the file. loss says why it lacks some of its attributes.
+func (d *descriptor) write(path string) (loss, err error) {
 	if d.Link != "" {
-		return os.Symlink(d.Link, path)
+		return nil, os.Symlink(d.Link, path)
 	}
 
-	attributes := atomicfile.Attributes{Mode: d.Mode, Owner: d.Owner, Extended: d.Extended}
-	err := atomicfile.ReplaceAs(path, d.Content, attributes)
-	if !errors.Is(err, fs.ErrPermission) {
-		return err
+	attributes := d.attributes()
+	loss = atomicfile.ReplaceAs(path, d.Content, attributes)
+	if !errors.Is(loss, fs.ErrPermission) {
+		return nil, loss
 	}
 
-	// A daemon that runs as Tomcat's user cannot give a file away. The application must not run without its access rules for that.
+	// No guard stops a removal by hand, and the application must not come back without its access rules.
 	attributes.Owner.UID = os.Geteuid()
 	if err := atomicfile.ReplaceAs(path, d.Content, attributes); !errors.Is(err, fs.ErrPermission) {
-		return err
+		return loss, err
 	}
-	return atomicfile.Replace(path, d.Content, d.Mode, nil)
+	return loss, atomicfile.Replace(path, d.Content, d.Mode, nil)
 }
 
 // mayBeCopy reports whether the settings let Tomcat copy such a file from its application.
@@ -130,7 +135,7 @@ func (in installation) whyLosesDescriptor(dir manifest.Path) (path string, err e
 			continue
 		}
 		if err == nil {
-			err = in.checkWritable(filepath.Dir(path))
+			err = in.checkReturn(d, filepath.Dir(path))
 		}
 		if err != nil {
 			return path, err
@@ -139,11 +144,20 @@ func (in installation) whyLosesDescriptor(dir manifest.Path) (path string, err e
 	return "", nil
 }
 
-// checkWritable returns an error if Tomcat may be able to delete a file in a folder, and the daemon cannot make one.
-func (in installation) checkWritable(dir string) error {
+// errAttributes says that the daemon can make a descriptor, but not as it was.
+var errAttributes = errors.New("it would lose its owner, group, access list or label")
+
+// checkReturn returns an error if Tomcat may be able to delete a descriptor in a folder, and the daemon cannot make it again as it is.
+func (in installation) checkReturn(d descriptor, dir string) error {
 	probe, err := os.CreateTemp(dir, atomicfile.TempPattern)
 	if err == nil {
-		return errors.Join(probe.Close(), os.Remove(probe.Name()))
+		if err := errors.Join(probe.Close(), os.Remove(probe.Name())); err != nil || d.Link != "" {
+			return err
+		}
+		if err := d.attributes().TryIn(dir); err != nil {
+			return fmt.Errorf("%w: %w", errAttributes, err)
+		}
+		return nil
 	}
 
 	var tree syscall.Stat_t
@@ -249,7 +263,7 @@ func (f *follower) tendDescriptor(facts artifact.Facts, path string, d *descript
 
 func (f *follower) putBack(facts artifact.Facts, path string, d *descriptor, app *application) {
 	kept := *d
-	_, err := vfs.Pass(f.base, "write", func() (bool, error) { return true, kept.write(path) }, nil)
+	loss, err := vfs.Pass(f.base, "write", func() (error, error) { return kept.write(path) }, nil)
 	if err != nil {
 		if d.failure == nil {
 			d.failedAt = facts.View.Revision
@@ -259,6 +273,9 @@ func (f *follower) putBack(facts artifact.Facts, path string, d *descriptor, app
 	}
 
 	f.tree.Logger.Warn("a descriptor that Tomcat has deleted was put back; delete it again if it is to go", "file", path)
+	if loss != nil {
+		f.tree.Logger.Warn("the descriptor lacks its owner, group, access list or label; set them again", "file", path, "err", loss)
+	}
 	d.IsAtRisk, d.IsBack, d.failure = false, true, nil
 	if app != nil { // Tomcat may have deployed it in the same poll
 		app.awaitDescriptor(facts.Now)

@@ -1,9 +1,11 @@
 package tomcat
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -114,6 +116,23 @@ func TestAWARStaysIfItsDescriptorCouldNotBePutBack(t *testing.T) {
 		if got := s.follower.Keeps(artifact.Removal{Path: p}); got != want {
 			t.Errorf("%s stays: %t, want %t", p, got, want)
 		}
+	}
+}
+
+func TestADescriptorMustBeAbleToReturnWithItsAttributes(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "shop.xml")
+	write(t, path, rules)
+	var d descriptor
+	if err := d.read(path); err != nil {
+		t.Fatal(err)
+	}
+	if err := (installation{}).checkReturn(d, filepath.Dir(path)); err != nil {
+		t.Errorf("with the daemon's own attributes: %v", err)
+	}
+
+	d.Extended = map[string][]byte{"unknown.label": []byte("x")} // not even root can set it
+	if err := (installation{}).checkReturn(d, filepath.Dir(path)); !errors.Is(err, errAttributes) {
+		t.Errorf("with a label that the daemon cannot set, the error is %v", err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package tomcat
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -40,9 +41,13 @@ func (in installation) whyStays(p manifest.Path, cluster *manifest.Manifest) obs
 	}
 
 	if path, err := in.whyLosesDescriptor(folderOf(p)); err != nil {
+		advice := adviceToWrite(filepath.Dir(path))
+		if errors.Is(err, errAttributes) {
+			advice = "Give the descriptor to the daemon's user and group, or delete it if it is to go too."
+		}
 		return obstacle{
 			why:    fmt.Sprintf("It is not removed, because Tomcat would delete its descriptor, and gatesync could not put %s back: %v.", path, err),
-			advice: adviceToWrite(filepath.Dir(path)),
+			advice: advice,
 		}
 	}
 	return obstacle{}
