@@ -154,9 +154,18 @@ func TestASocketInsideAChrootIsNotKnown(t *testing.T) {
 }
 
 func TestTheStateOfOneMachineStaysThere(t *testing.T) {
-	const text = "global\n server-state-base state\n server-state-file servers\n stats-file /etc/haproxy/counters\n"
-	got := plan(facts{dir: "/etc/haproxy", conf: parse(text)}, kind.Options{}).Trees[0].Ignore
-	if want := []string{"/state/servers", "/counters"}; !slices.Equal(got, want) {
-		t.Errorf("the tree ignores %q, want %q", got, want)
+	const local = "defaults\n load-server-state-from-file local\n"
+	for text, want := range map[string][]string{
+		" server-state-file servers\n stats-file /etc/haproxy/counters\n": {"/state/servers", "/counters"},
+		" stats-file counters\n": {"/counters"},
+		local + "frontend in\nbackend a\nlisten b\nbackend c\n load-server-state-from-file none\n": {"/state/a", "/state/b"},
+		local + "backend a\n server-state-file-name use-backend-name\n":                            {"/state/a"},
+		local + "backend a\n server-state-file-name own\n":                                         {"/state/own"},
+		"backend a\n": nil,
+	} {
+		conf := parse("global\n server-state-base state\n" + text)
+		if got := plan(facts{dir: "/etc/haproxy", conf: conf}, kind.Options{}).Trees[0].Ignore; !slices.Equal(got, want) {
+			t.Errorf("with %q, the tree ignores %q, want %q", text, got, want)
+		}
 	}
 }

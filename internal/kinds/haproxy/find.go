@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -106,8 +107,15 @@ func (f facts) pidFile() string {
 // ownFiles returns the files that describe the HAProxy of this machine alone.
 func (f facts) ownFiles() []string {
 	files := []string{f.pidFile()}
-	for _, file := range f.conf.stateFiles {
-		files = append(files, system.Absolute(system.Absolute(f.dir, f.conf.stateBase), file))
+	base := system.Absolute(f.dir, f.conf.stateBase)
+	for _, file := range slices.Concat(f.conf.stateFiles, f.conf.backendStateFiles()) {
+		path := system.Absolute(base, file)
+		if info, err := os.Stat(path); err != nil || !info.IsDir() { // a folder of the tree may have the name of a backend
+			files = append(files, path)
+		}
+	}
+	if f.conf.statsFile != "" {
+		files = append(files, system.Absolute(f.dir, f.conf.statsFile))
 	}
 	return files
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
 )
 
@@ -11,9 +12,10 @@ import (
 type parsedConf struct {
 	pidFile      string
 	masterWorker bool
-	// stateFiles are those in which each machine saves its own servers and counters. stateBase is their directory, or "".
+	// stateFiles are those in which each machine saves its own servers. stateBase is their directory, or "".
 	stateFiles []string
 	stateBase  string
+	statsFile  string // has its counters
 	sections   []*section
 }
 
@@ -22,6 +24,7 @@ type section struct {
 	keyword, name string
 	defaults      *section // nil: it has none
 	lines         [][]string
+	hasStateName  bool // it names its own state file
 }
 
 func isSection(keyword string) bool {
@@ -44,8 +47,12 @@ func parse(text string) (conf parsedConf) {
 			conf.sections = append(conf.sections, current)
 		case words[0] == "pidfile" && len(words) > 1:
 			conf.pidFile = words[1]
+		case words[0] == "stats-file" && len(words) > 1:
+			conf.statsFile = words[1]
+		case words[0] == "server-state-file-name" && (len(words) == 1 || words[1] == "use-backend-name"): // that is the default
 		case isStateFile(words[0]) && len(words) > 1:
-			conf.stateFiles = append(conf.stateFiles, strings.Trim(words[1], `"'`))
+			conf.stateFiles = append(conf.stateFiles, words[1])
+			current.hasStateName = true
 		case words[0] == "server-state-base" && len(words) > 1:
 			conf.stateBase = strings.Trim(words[1], `"'`)
 		case words[0] == "master-worker":
@@ -128,4 +135,11 @@ func (s *section) digest(without ...string) (digest kind.Digest) {
 // isStateFile reports whether a keyword names a file with the state of one machine.
 func isStateFile(keyword string) bool {
 	return keyword == "server-state-file" || keyword == "server-state-file-name" || keyword == "stats-file"
+}
+
+// backendStateFiles returns the state files that have the name of their backend.
+func (conf parsedConf) backendStateFiles() []string {
+	return lists.Collect(conf.sections, func(s *section) (string, bool) {
+		return s.name, s.isBackend() && !s.hasStateName && s.value("load-server-state-from-file") == "local"
+	})
 }
