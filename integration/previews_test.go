@@ -192,7 +192,10 @@ func (p previewCheck) approvesAndReverts() {
 	p.gw2.waits()
 	p.removeOnGW2(0, 40)
 	p.awaitHeldOnGW2(40)
-	p.compare("retry?node=gw1&tree=server", "Nothing was done", p.gw3)
+	p.compare("retry?node=gw2&tree=server", "Nothing was done", p.gw3)
+	if held := p.gw2.held(); held != 40 {
+		p.t.Errorf("after a retry, gw2 holds %d deletions, want all 40", held)
+	}
 
 	p.compare("approve?node=gw2&tree=server", "Approved 40 files", p.gw3)
 	var approval string
@@ -241,14 +244,7 @@ func (p previewCheck) release(content string) {
 	p.gw1.waitForFile(numberedFile(200), content)
 }
 
-func (p previewCheck) steersRollouts() {
-	p.release("a risky release")
-	p.open("rollouts")
-	p.awaitText(`.tiles [data-node="gw1"]`, "not checked")
-	p.awaitText(`.tiles [data-node="gw2"]`, "waits for a rollout")
-	p.open("file?tree=server&path=" + numberedFile(200))
-	p.awaitText(`#everywhere .note[data-node="gw2"]`, "waits for a rollout")
-
+func (p previewCheck) editOnCanary() {
 	revision := p.gw1.revision()
 	p.editAsOtherTeam(p.gw1)
 	eventually(p.t, time.Minute, "the edit on the canary is committed", func() error {
@@ -257,6 +253,17 @@ func (p previewCheck) steersRollouts() {
 		}
 		return nil
 	})
+}
+
+func (p previewCheck) steersRollouts() {
+	p.release("a risky release")
+	p.open("rollouts")
+	p.awaitText(`.tiles [data-node="gw1"]`, "not checked")
+	p.awaitText(`.tiles [data-node="gw2"]`, "waits for a rollout")
+	p.open("file?tree=server&path=" + numberedFile(200))
+	p.awaitText(`#everywhere .note[data-node="gw2"]`, "waits for a rollout")
+
+	p.editOnCanary()
 	p.compare("rollout-pause?tree=server", "is paused", nil)
 	p.confirms("rollout-resume?tree=server", "well", "is resumed")
 
@@ -272,7 +279,10 @@ func (p previewCheck) steersRollouts() {
 	p.awaitText("#release", "taken back")
 
 	p.release("a good release")
-	p.compare("rollout-finish?tree=server", "is finished", nil)
+	p.editOnCanary()
+	if shown := p.compare("rollout-finish?tree=server", "is finished", nil); shown.verbs[otherTeams] == "" {
+		p.t.Errorf("the preview of the finish has %v, and lacks the edit beside the release", shown.verbs)
+	}
 	p.open("")
 	p.awaitText("#release", "on all nodes")
 
@@ -286,7 +296,15 @@ func (p previewCheck) steersRollouts() {
 		}
 		return nil
 	})
-	p.gw1.must("rollout", "abort")
+
+	const follows = "to all gateways: " + otherTeams
+	p.open("act/rollout-abort?tree=server")
+	p.awaitText("main", follows)
+	for _, args := range [][]string{{"abort", "--dry-run"}, {"abort"}} {
+		if said := p.gw1.must("rollout", args...); !strings.Contains(said, follows) {
+			p.t.Errorf("%q does not name the edit that waits on gw3:\n%s", args, said)
+		}
+	}
 	p.gw1.waitForFile(otherTeams, edit)
 }
 

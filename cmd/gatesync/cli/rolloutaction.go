@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -54,6 +55,12 @@ func (a *app) steerRollout(ctx context.Context, daemon client.Client, req *pb.St
 	if err != nil {
 		return err
 	}
+	last := r.To
+	if req.GetAction() == "finish" {
+		if last, err = daemon.LastFreed(ctx, r); err != nil {
+			return err
+		}
+	}
 	verb := map[string]string{"pause": "paused", "resume": "resumed", "finish": "finished", "abort": "aborted"}[req.GetAction()]
 	req.Tree, req.Why = r.Tree, verb+" by "+cmp.Or(a.person(), "somebody")+optional(": %s", req.GetWhy())
 	if _, err := daemon.SteerRollout(ctx, req); err != nil {
@@ -61,6 +68,7 @@ func (a *app) steerRollout(ctx context.Context, daemon client.Client, req *pb.St
 	}
 	facts := map[string]any{"tree": r.Tree, "from": r.From, "to": r.To, "action": req.GetAction(), "revision": 0}
 	if req.GetAction() != "abort" {
+		r.To = last
 		formats := map[string]string{
 			"pause": "the rollout of %s is paused", "resume": "the rollout of %s has resumed", "finish": "all nodes get %s now",
 		}
@@ -73,12 +81,13 @@ func (a *app) steerRollout(ctx context.Context, daemon client.Client, req *pb.St
 	}
 	facts["revision"] = uint64(back)
 
-	done, err := daemon.ReadAbort(ctx, r, back)
+	done, err := daemon.ReadAbort(ctx, s, r, back)
 	if err != nil {
 		return fmt.Errorf("revision %d has taken the release back, but its files cannot be listed: %w", back, err)
 	}
 	facts["taken_back"], facts["staying"] = pathsOfChanges(done.Undone), pathsOfChanges(done.Staying)
-	printOptional(a.textOut(), "%s\n", done.StayingText())
+	facts["waiting"] = list(done.Waiting)
+	printOptional(a.textOut(), "%s\n", strings.Join(done.Remarks(), "\n"))
 
 	how := client.CommitOptions{Wait: "live", Timeout: timeout, OnlyChanged: true, IsForeign: true}
 	at, err := daemon.AwaitNodes(ctx, r.Tree, back, how)
@@ -109,7 +118,7 @@ func (a *app) previewAbort(ctx context.Context, daemon client.Client, tree strin
 	if err != nil {
 		return err
 	}
-	plan, err := daemon.PlanAbort(ctx, r)
+	plan, err := daemon.PlanAbort(ctx, s, r)
 	if err != nil {
 		return err
 	}
@@ -122,11 +131,11 @@ func (a *app) previewAbort(ctx context.Context, daemon client.Client, tree strin
 		rows = append(rows, []string{"stay", text.Path(string(ch.Path))})
 	}
 	table(a.textOut(), rows)
-	printOptional(a.textOut(), "%s\n", plan.StayingText())
+	printOptional(a.textOut(), "%s\n", strings.Join(plan.Remarks(), "\n"))
 
 	facts := map[string]any{
 		"tree": r.Tree, "from": r.From, "to": r.To, "action": "abort", "revision": 0, "dry_run": true,
-		"taken_back": pathsOfChanges(plan.Undone), "staying": pathsOfChanges(plan.Staying),
+		"taken_back": pathsOfChanges(plan.Undone), "staying": pathsOfChanges(plan.Staying), "waiting": list(plan.Waiting),
 	}
 	return a.printResult(facts, "dry run: abort would take back %s on all nodes\n", text.Plural(len(plan.Undone), "file"))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/report/diagnosis"
 	"github.com/gatesync/gatesync/internal/rollout/control"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
@@ -26,6 +27,33 @@ type Abort struct {
 	Undone []manifest.Committed
 	// Staying leads there from the files before the rollout. The nodes that have waited get these changes.
 	Staying []manifest.Committed
+	// Waiting has the edits that are not committed, because the rollout has not reached their nodes. They follow the abort.
+	Waiting []WaitingEdits
+}
+
+// WaitingEdits are the hand edits of one node.
+type WaitingEdits struct {
+	Node  string `json:"node"`
+	Files string `json:"files"` // the first of them, for people
+}
+
+// waitingEdits returns those of a tree. What another node has said may be ten seconds old.
+func waitingEdits(s status.Status, tree string) (all []WaitingEdits) {
+	own, _ := lists.Find(s.Trees, func(t status.TreeStatus) bool { return t.Name == tree })
+	for _, w := range own.Waits {
+		if w.Edits != "" {
+			all = append(all, WaitingEdits{Node: s.Node.Name, Files: w.Edits})
+		}
+	}
+
+	for _, m := range s.Members {
+		for _, f := range m.Findings {
+			if m.ID != s.Node.ID && f.Code == diagnosis.EditAwaitsRollout && f.Tree == tree {
+				all = append(all, WaitingEdits{Node: m.Name, Files: text.Lines(f.Detail)})
+			}
+		}
+	}
+	return all
 }
 
 func abortBetween(base, aborted, after *manifest.Manifest) Abort {
@@ -38,12 +66,18 @@ func abortBetween(base, aborted, after *manifest.Manifest) Abort {
 	}
 }
 
-// StayingText names the edits that stay, and says where they go. It returns "" if there are none.
-func (a Abort) StayingText() string {
-	if len(a.Staying) == 0 {
-		return ""
+// Remarks name the edits that the abort does not take back, and say where they go. They have no full stop.
+func (a Abort) Remarks() (remarks []string) {
+	if len(a.Staying) > 0 {
+		remarks = append(remarks, a.stayingText())
 	}
+	for _, w := range a.Waiting {
+		remarks = append(remarks, fmt.Sprintf("The edits that wait on %s stay, and go to all gateways: %s", text.Name(w.Node), w.Files))
+	}
+	return remarks
+}
 
+func (a Abort) stayingText() string {
 	n := len(a.Staying)
 	names := lists.Map(a.Staying, func(ch manifest.Committed) string { return text.Path(string(ch.Path)) })
 	return fmt.Sprintf("%s made beside the release %s, and %s to all gateways: %s",
@@ -51,7 +85,7 @@ func (a Abort) StayingText() string {
 }
 
 // PlanAbort returns what the abort of a rollout would do now.
-func (c Client) PlanAbort(ctx context.Context, r status.RolloutStatus) (Abort, error) {
+func (c Client) PlanAbort(ctx context.Context, s status.Status, r status.RolloutStatus) (Abort, error) {
 	rollout := r.Rollout()
 	now, commits, err := c.viewSince(ctx, r.Tree, rollout.Base, max(rollout.Newest, rollout.Queued))
 	if err != nil {
@@ -59,11 +93,13 @@ func (c Client) PlanAbort(ctx context.Context, r status.RolloutStatus) (Abort, e
 	}
 
 	now.Rollout = &rollout
-	return abortBetween(now.Before(rollout.Base, commits).Manifest, now.Manifest, control.AfterAbort(now, commits)), nil
+	abort := abortBetween(now.Before(rollout.Base, commits).Manifest, now.Manifest, control.AfterAbort(now, commits))
+	abort.Waiting = waitingEdits(s, r.Tree)
+	return abort, nil
 }
 
-// ReadAbort returns what a revision has done that has taken a rollout back.
-func (c Client) ReadAbort(ctx context.Context, r status.RolloutStatus, back manifest.Revision) (Abort, error) {
+// ReadAbort returns what a revision has done that has taken a rollout back. s is the status from before that.
+func (c Client) ReadAbort(ctx context.Context, s status.Status, r status.RolloutStatus, back manifest.Revision) (Abort, error) {
 	last := back
 	later := &pb.LogRequest{Tree: r.Tree, Limit: maxRollbackSearch}
 	err := c.Commits(ctx, later, func(commit manifest.Commit) error {
@@ -82,7 +118,9 @@ func (c Client) ReadAbort(ctx context.Context, r status.RolloutStatus, back mani
 		return Abort{}, err
 	}
 	takeBack := lists.Filter(commits, func(commit manifest.Commit) bool { return commit.Revision >= back })
-	return abortBetween(after.Before(base, commits).Manifest, after.Before(back-1, takeBack).Manifest, after.Manifest), nil
+	abort := abortBetween(after.Before(base, commits).Manifest, after.Before(back-1, takeBack).Manifest, after.Manifest)
+	abort.Waiting = waitingEdits(s, r.Tree)
+	return abort, nil
 }
 
 // viewSince returns a tree as of its revision last, and its commits from after base up to that one, the oldest first.

@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -12,6 +14,31 @@ import (
 )
 
 // This file observes a rollout after an operator has steered it, by a command or on the page.
+
+// LastFreed returns the last revision that all nodes get when a rollout ends. That may be one of the edits behind it.
+func (c Client) LastFreed(ctx context.Context, r status.RolloutStatus) (uint64, error) {
+	if r.QueuedTo == 0 {
+		return r.To, nil
+	}
+
+	req := &pb.LogRequest{Tree: r.Tree, From: r.QueuedTo, Limit: uint32(min(r.QueuedTo-r.To, math.MaxInt32))}
+	commits, err := c.listCommits(ctx, req)
+	return uint64(lastFreed(manifest.Revision(r.To), commits)), err
+}
+
+// lastFreed takes the commits with the newest first. The first edit that needs a rollout begins the next one.
+func lastFreed(end manifest.Revision, commits []manifest.Commit) manifest.Revision {
+	for _, commit := range slices.Backward(commits) {
+		if commit.Revision <= end {
+			continue
+		}
+		if !commit.IsBystander {
+			break
+		}
+		end = commit.Revision
+	}
+	return end
+}
 
 // LaterState continues a sentence about an action if the rollout is not as that has left it. An error only leaves that out.
 func (c Client) LaterState(ctx context.Context, r status.RolloutStatus, action string) string {

@@ -38,15 +38,23 @@ func (p Planner) rollout(ctx context.Context, r Request) (Plan, error) {
 	plan.Button, plan.Danger = button, verb == "abort" || verb == "finish"
 	plan.Fingerprint = fingerprint(r.Verb, tree, fmt.Sprint(o.From, o.To), o.State)
 	plan.Effects = rolloutEffects(verb, o)
-	plan.run = func(ctx context.Context) (Result, error) { return steer(ctx, daemon, verb, r.User, o) }
+	last, err := daemon.LastFreed(ctx, o)
+	if err != nil {
+		return plan, err
+	}
+	plan.run = func(ctx context.Context) (Result, error) { return steer(ctx, daemon, verb, r.User, s, o, last) }
 	switch verb {
 	case "pause":
 		return plan, nil
 	case "abort":
-		return planAbort(ctx, daemon, plan, o)
+		return planAbort(ctx, daemon, plan, s, o)
 	}
 
-	changes, err := changesBetween(ctx, daemon, tree, o.From-1, o.To)
+	plan.Fingerprint = fingerprint(plan.Fingerprint, fmt.Sprint(last))
+	if last < o.QueuedTo {
+		plan.Effects = append(plan.Effects, "Then the edits of "+text.Revisions(last+1, o.QueuedTo)+" get a rollout of their own.")
+	}
+	changes, err := changesBetween(ctx, daemon, tree, o.From-1, last)
 	if err != nil {
 		return plan, err
 	}
@@ -56,14 +64,13 @@ func (p Planner) rollout(ctx context.Context, r Request) (Plan, error) {
 }
 
 // planAbort adds the files to the plan of an abort. Those that stay come first, so that a long list does not hide them.
-func planAbort(ctx context.Context, daemon client.Client, plan Plan, o status.RolloutStatus) (Plan, error) {
-	abort, err := daemon.PlanAbort(ctx, o)
+func planAbort(ctx context.Context, daemon client.Client, plan Plan, s status.Status, o status.RolloutStatus) (Plan, error) {
+	abort, err := daemon.PlanAbort(ctx, s, o)
 	if err != nil {
 		return plan, err
 	}
-	if staying := abort.StayingText(); staying != "" {
-		plan.Effects = slices.Insert(plan.Effects, 1, staying+".")
-	}
+	plan.Effects = slices.Insert(plan.Effects, 1, sentencesOf(abort)...)
+	plan.Fingerprint = fingerprint(plan.Fingerprint, fmt.Sprint(abort.Waiting))
 	plan.Fingerprint = fingerprint(plan.Fingerprint, changesFingerprint(o.Tree, abort.Undone), changesFingerprint(o.Tree, abort.Staying))
 	plan.Total = len(abort.Staying) + len(abort.Undone)
 
@@ -73,6 +80,10 @@ func planAbort(ctx context.Context, daemon client.Client, plan Plan, o status.Ro
 		kept.What, kept.Note = "stays", "this "+text.Change(abort.Staying[i], "new file", "edit", "deletion")+" goes to all gateways"
 	}
 	return plan, err
+}
+
+func sentencesOf(abort client.Abort) []string {
+	return lists.Map(abort.Remarks(), func(remark string) string { return remark + "." })
 }
 
 func rolloutEffects(verb string, o status.RolloutStatus) []string {
@@ -100,21 +111,24 @@ func changesBetween(ctx context.Context, daemon client.Client, tree string, from
 	return history.Changes(views[0], views[1]), nil
 }
 
-func steer(ctx context.Context, daemon client.Client, verb, user string, o status.RolloutStatus) (Result, error) {
+// steer carries a plan out. last is the result of client.Client.LastFreed.
+func steer(
+	ctx context.Context, daemon client.Client, verb, user string, s status.Status, o status.RolloutStatus, last uint64,
+) (Result, error) {
 	done := map[string]string{"pause": "paused", "resume": "resumed", "finish": "finished", "abort": "aborted"}[verb]
 	_, err := daemon.SteerRollout(ctx, &pb.SteerRolloutRequest{Tree: o.Tree, Action: verb, Why: done + " by " + user, Newest: o.To})
 	if err != nil {
 		return Result{}, err
 	}
 	if verb == "abort" {
-		return awaitAbort(ctx, daemon, o)
+		return awaitAbort(ctx, daemon, s, o)
 	}
 
 	res := Result{Text: fmt.Sprintf("The rollout of %s is %s.", text.Revisions(o.From, o.To), done)}
 	if verb == "finish" {
 		how := forLiveNodes()
-		how.OnlyChanged, how.IsForeign = o.From == o.To, true
-		res.Doubts, err = awaitGateways(ctx, daemon, o.Tree, manifest.Revision(o.To), how)
+		how.OnlyChanged, how.IsForeign = o.From == last, true
+		res.Doubts, err = awaitGateways(ctx, daemon, o.Tree, manifest.Revision(last), how)
 	} else if later := daemon.LaterState(ctx, o, verb); later != "" {
 		res.Doubts = []string{"It was " + done + later + "."}
 	}
@@ -122,7 +136,7 @@ func steer(ctx context.Context, daemon client.Client, verb, user string, o statu
 }
 
 // awaitAbort waits until the gateways run the files from before a rollout.
-func awaitAbort(ctx context.Context, daemon client.Client, o status.RolloutStatus) (Result, error) {
+func awaitAbort(ctx context.Context, daemon client.Client, s status.Status, o status.RolloutStatus) (Result, error) {
 	back, err := daemon.AwaitTakeBack(ctx, o, gatewayTimeout)
 	if err != nil {
 		return Result{}, err
@@ -135,13 +149,11 @@ func awaitAbort(ctx context.Context, daemon client.Client, o status.RolloutStatu
 		return Result{}, fmt.Errorf("the take-back of %s has not reached all gateways: %w", revisions, err)
 	}
 
-	done, err := daemon.ReadAbort(ctx, o, back)
+	done, err := daemon.ReadAbort(ctx, s, o, back)
 	if err != nil {
 		return Result{}, fmt.Errorf("revision %d has taken the release back, but its files cannot be listed: %w", back, err)
 	}
 	said := fmt.Sprintf("Revision %d has taken back %s of %s.", back, text.Plural(len(done.Undone), "file"), revisions)
-	if staying := done.StayingText(); staying != "" {
-		said += " " + staying + "."
-	}
+	said = strings.Join(append([]string{said}, sentencesOf(done)...), " ")
 	return Result{Text: said, Doubts: doubts, Revision: uint64(back)}, nil
 }
