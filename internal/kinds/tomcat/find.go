@@ -105,7 +105,7 @@ func (Gateway) Find(ctx context.Context, m system.Machine, dir string, o kind.Op
 		return kind.Plan{}, err
 	}
 	f := facts{base: base, isAssumed: assumed}
-	if f.conf, err = parse(serverXML, variablesOf(base, started)); err != nil {
+	if f.conf, err = parseWithEntities(file, serverXML, variablesOf(base, started)); err != nil {
 		return kind.Plan{}, fmt.Errorf("%s: %w", file, err)
 	}
 	f.appBase = system.Resolved(system.Absolute(base, f.conf.host.AppBase))

@@ -180,7 +180,7 @@ func readServerConf(base string, l launch) (serverConf, error) {
 		return serverConf{}, err
 	}
 
-	conf, err := parse(content, variablesOf(base, l))
+	conf, err := parseWithEntities(file, content, variablesOf(base, l))
 	if err != nil {
 		return serverConf{}, fmt.Errorf("%s: %w", file, err)
 	}

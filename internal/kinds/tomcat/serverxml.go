@@ -91,6 +91,7 @@ type serverConf struct {
 	// lacksTrackers is set for Tomcat 7 and earlier, which unpack a WAR without a tracker.
 	lacksTrackers bool
 	values        variables // for the descriptors
+	unread        []error   // why some of its XML entities are left out
 }
 
 // connector is a Connector of server.xml.
@@ -121,7 +122,7 @@ type serviceElement struct {
 	}
 }
 
-// parse reads server.xml.
+// parse reads server.xml without its entities.
 func parse(serverXML []byte, values variables) (conf serverConf, err error) {
 	var server struct {
 		PortOffset string           `xml:"portOffset,attr"`
@@ -138,7 +139,7 @@ func parse(serverXML []byte, values variables) (conf serverConf, err error) {
 		}
 	}
 	if len(conf.services) == 0 {
-		return conf, missingHost(serverXML)
+		return conf, errors.New("it has no Host")
 	}
 
 	conf.service = conf.services[0]
@@ -150,16 +151,6 @@ func parse(serverXML []byte, values variables) (conf serverConf, err error) {
 			conf.host.AppBase)
 	}
 	return conf, nil
-}
-
-// missingHost returns the error for a server.xml without a Host.
-func missingHost(serverXML []byte) error {
-	if mayHaveEntities := bytes.Contains(serverXML, []byte("<!DOCTYPE")); !mayHaveEntities {
-		return errors.New("it has no Host")
-	}
-	return errors.New("it has no Host, probably because that is in an XML entity, which gatesync does not read: " +
-		"move the Host into this file. Or use --tree in place of --gateway and --poll, and make the edits of --poll by hand " +
-		"(docs/deploying.md#a-short-poll)")
 }
 
 // allHosts returns the hosts of each Service.

@@ -48,22 +48,11 @@ func TestAnAppBaseWithTomcatsOwnFilesIsRefused(t *testing.T) {
 	}
 }
 
-func TestAHostInAnEntityIsNamedAsTheLikelyCause(t *testing.T) {
-	const doctype = `<!DOCTYPE Server [<!ENTITY hosts SYSTEM "hosts.xml">]>`
-	find := func(prolog, hosts string) error {
-		serverXML := prolog + `<Server><Service><Engine>` + hosts + `</Engine></Service></Server>`
-		base := kindtest.Install(t, map[string]string{"conf/server.xml": serverXML})
-		_, err := Gateway{}.Find(t.Context(), runIn(t, base), base, kind.Options{DryRun: true})
-		return err
-	}
+func TestAFileWithoutAHostIsRefused(t *testing.T) {
+	base := kindtest.Install(t, map[string]string{"conf/server.xml": `<Server><Service><Engine/></Service></Server>`})
 
-	if err := find(doctype, "&hosts;"); !strings.Contains(fmt.Sprint(err), "in an XML entity") {
-		t.Errorf("a Host in an entity gives the error %v", err)
-	}
-	if err := find("", ""); !strings.HasSuffix(fmt.Sprint(err), "it has no Host") {
-		t.Errorf("a file without a Host gives the error %v", err)
-	}
-	if err := find(doctype, `<Host name="localhost"/>&hosts;`); err != nil {
-		t.Errorf("a Host beside an entity gives the error %v", err)
+	_, err := Gateway{}.Find(t.Context(), runIn(t, base), base, kind.Options{DryRun: true})
+	if !strings.HasSuffix(fmt.Sprint(err), "it has no Host") {
+		t.Errorf("the error is %v", err)
 	}
 }

@@ -216,16 +216,16 @@ func (f facts) editHosts(path string, serverXML []byte, poll kind.Poll, was earl
 		return kind.FileEdit{}, err
 	}
 	elements, hosts := hostsIn(file.root), f.conf.allHosts()
-	if len(elements) != len(hosts) {
-		return kind.FileEdit{}, errors.New("its hosts cannot be told apart")
-	}
-
 	for i, host := range hosts {
 		if !f.hasTree(host) {
 			continue
 		}
 
-		e := elements[i]
+		e, isInFile := f.elementOf(elements, i)
+		if !isInFile {
+			return kind.FileEdit{}, errors.New("the Host of the tree is in an XML entity: move it into this file, " +
+				"or make the edits of --poll by hand (docs/deploying.md#a-short-poll)")
+		}
 		if poll.IsShort() {
 			file.shorten(e, host, poll.Every)
 		} else if host.poll() != stockPoll {
@@ -236,6 +236,19 @@ func (f facts) editHosts(path string, serverXML []byte, poll kind.Poll, was earl
 		}
 	}
 	return file.edit(), nil
+}
+
+// elementOf returns the element of server.xml for the Host with an index. Entities may add hosts that have none.
+func (f facts) elementOf(elements []*xmledit.Element, index int) (*xmledit.Element, bool) {
+	hosts := f.conf.allHosts()
+	if len(elements) == len(hosts) {
+		return elements[index], true
+	}
+
+	name := hosts[index].Name
+	namesakes := lists.Filter(hosts, func(h virtualHost) bool { return h.Name == name })
+	e, isFound := lists.Find(elements, func(e *xmledit.Element) bool { return f.conf.values.expand(e.Attribute("name")) == name })
+	return e, isFound && len(namesakes) == 1
 }
 
 func hostsIn(server *xmledit.Element) []*xmledit.Element {

@@ -28,7 +28,7 @@ func (in installation) unreadSettings() []error {
 
 	_, ofProperties := readProperties(in.launch.definitions(in.base).propertiesFile(in.base))
 	_, ofLogging := readProperties(loggingFileOf(in.base, in.launch))
-	failures := []error{ofProperties, ofLogging}
+	failures := append([]error{ofProperties, ofLogging}, in.conf.unread...)
 	_, isIndirect := errors.AsType[indirectError](in.err)
 	if !isIndirect && !errors.Is(in.err, errNoTomcat) && !errors.Is(in.err, fs.ErrNotExist) {
 		failures = append(failures, in.err)
