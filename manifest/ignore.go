@@ -33,6 +33,7 @@ type Ignore struct {
 	rules    []ignoreRule
 	unpacks  bool            // see Unpacked
 	unpacked func(Path) bool // nil: not known
+	inner    func() []Path   // see UnpackedAlsoIn; may be nil
 }
 
 type ignoreRule struct {
@@ -113,6 +114,18 @@ func (ig *Ignore) Unpacked(unpacked func(dir Path) bool) *Ignore {
 	return &out
 }
 
+// UnpackedAlsoIn returns the same rules for a gateway that also unpacks archives in some directories below the root.
+// The function of Unpacked is then asked about the directories in those too.
+func (ig *Ignore) UnpackedAlsoIn(inner func() []Path) *Ignore {
+	if ig == nil || !ig.unpacks {
+		return ig
+	}
+
+	out := *ig
+	out.inner = inner
+	return &out
+}
+
 // Patterns returns all patterns, those of the preset first. NewIgnore makes rules of them,
 // with the preset "plain", that ignore at least the same paths.
 func (ig *Ignore) Patterns() []string {
@@ -128,8 +141,20 @@ func (ig *Ignore) Patterns() []string {
 
 // inUnpacked reports whether p is a directory that a gateway has unpacked, or lies in one.
 func (ig *Ignore) inUnpacked(p Path, isDir bool) (dir Path, unpacked bool) {
-	top, _, below := strings.Cut(string(p), "/")
-	return Path(top), ig.unpacked != nil && (below || isDir) && ig.unpacked(Path(top))
+	if ig.unpacked == nil {
+		return "", false
+	}
+
+	unpackedIn := func(prefix string) bool {
+		rest, isBelow := strings.CutPrefix(string(p), prefix)
+		name, _, hasMore := strings.Cut(rest, "/")
+		dir = Path(prefix + name)
+		return isBelow && (hasMore || isDir) && ig.unpacked(dir)
+	}
+	unpackedInInner := func(base Path) bool { return unpackedIn(string(base) + "/") }
+
+	unpacked = unpackedIn("") || ig.inner != nil && slices.ContainsFunc(ig.inner(), unpackedInInner)
+	return dir, unpacked
 }
 
 func isException(pattern string) bool { return strings.HasPrefix(pattern, "!") }

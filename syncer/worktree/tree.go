@@ -82,6 +82,8 @@ type Config struct {
 	Rewritten func(p manifest.Path, mtime int64)
 	// HasOtherWAR reports whether the gateway fills a folder at the top of the tree from a WAR that is not beside it. It may be nil.
 	HasOtherWAR func(manifest.Path) bool
+	// InnerBases returns the directories below the root in which the gateway unpacks WARs too. It may be nil.
+	InnerBases func() []manifest.Path
 	// OpenDocuments lets a whole XML document be read and replaced although a program keeps it open for writing.
 	OpenDocuments bool
 	// Connected returns the trees into which links may lead. It may be nil.
@@ -249,7 +251,7 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	t.unpacked = newUnpackedDirs(t.root, t.cfg.Now)
 	t.unpacked.review = hooks.ScanLater
 	t.unpacked.ask = cfg.HasOtherWAR
-	t.cfg.Ignore = cfg.Ignore.Unpacked(t.unpacked.has)
+	t.cfg.Ignore = cfg.Ignore.Unpacked(t.unpacked.has).UnpackedAlsoIn(cfg.InnerBases)
 	t.root.since = cfg.Since
 	home := product.Of(cfg.Reinstalls.MainPreset, cfg.Reinstalls.MainPath)
 	t.root.install = installWatch{Reinstalls: cfg.Reinstalls, dir: home, now: cfg.Now}

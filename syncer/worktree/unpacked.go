@@ -152,7 +152,7 @@ func (t *Tree) IgnoreByContent() *manifest.Ignore { return t.cfg.Ignore.Unpacked
 
 // ReviewFolderOf takes a file event about a path that may be a WAR. No event would tell that its folder has become the operator's.
 func (t *Tree) ReviewFolderOf(p manifest.Path) {
-	if folder, isWAR := strings.CutSuffix(string(p), ".war"); isWAR && p.Dir() == "" && folder != "" {
+	if folder, isWAR := strings.CutSuffix(string(p), ".war"); isWAR && p.Base() != ".war" {
 		t.Ignores(manifest.Path(folder), true) // begins the wait of unpackTime
 	}
 }

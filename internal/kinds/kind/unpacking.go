@@ -10,4 +10,6 @@ type Unpacking interface {
 	// UnpackedFolders returns a function that reports whether the gateway fills a folder at the top of a tree in that way.
 	// The tree has some paths, of which any may be empty. The function reads the disk, and any goroutine may call it.
 	UnpackedFolders(m system.Machine, paths []string) func(manifest.Path) bool
+	// InnerBases is like UnpackedFolders. Its function returns the directories below the top from which the gateway deploys too.
+	InnerBases(m system.Machine, paths []string) func() []manifest.Path
 }

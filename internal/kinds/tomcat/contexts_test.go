@@ -135,6 +135,25 @@ func TestAFolderIsTomcatsIfADocBaseIsUnpackedThere(t *testing.T) {
 	}
 }
 
+func TestWhatAnInnerHostUnpacksStaysOnItsNode(t *testing.T) {
+	s := setUp{otherHost: otherHost + `<Host name="inner" appBase="webapps/hosts/inner"/>`}.install(t)
+	rules, err := manifest.NewIgnore("tomcat", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	hasWAR := func(dir manifest.Path) bool { return dir.Base() == "ROOT" }
+	rules = rules.Unpacked(hasWAR).UnpackedAlsoIn(Gateway{}.InnerBases(s.machine(), []string{s.base + "/webapps"}))
+	for p, want := range map[manifest.Path]bool{
+		"ROOT/index.html": true, "hosts/inner/ROOT/index.html": true,
+		"hosts/inner/ROOT.war": false, "hosts/inner/shop/index.html": false, "hosts/inner2/ROOT/index.html": false, "hosts/ROOT/a": false,
+	} {
+		if got := rules.Match(p, false); got != want {
+			t.Errorf("%s stays on its node: %t, want %t", p, got, want)
+		}
+	}
+}
+
 func TestAFolderThatCannotBeRemovedStaysWhole(t *testing.T) {
 	s := newSite(t)
 	refuse := func(p manifest.Path, _ vfs.Stat) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/lists"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/internal/host/system"
 	"github.com/gatesync/gatesync/internal/host/vfs"
 	"github.com/gatesync/gatesync/internal/kinds/kind"
@@ -30,6 +31,44 @@ func (Gateway) UnpackedFolders(m system.Machine, paths []string) func(manifest.P
 		fills, _ := vfs.Pass(base, "read", func() (bool, error) { return settings.present().unpacksOtherWAR(dir), nil }, nil)
 		return fills
 	}
+}
+
+// InnerBases implements kind.Unpacking. Each file's name is held against the result, so that is kept for a second.
+func (Gateway) InnerBases(m system.Machine, paths []string) func() []manifest.Path {
+	dir, _ := lists.Find(paths, filepath.IsAbs)
+	base := vfs.NewGate(filepath.Dir(dir))
+	settings := &recentSettings{find: func(earlier installation) installation { return findAppBase(m, paths, earlier) }}
+	read := func() ([]manifest.Path, error) { return settings.present().innerBases(), nil }
+
+	var (
+		mu     sync.Mutex
+		known  []manifest.Path
+		readAt time.Time
+	)
+	return func() []manifest.Path {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Since(readAt) < time.Second {
+			return known
+		}
+
+		if found, err := vfs.Pass(base, "read", read, nil); err == nil {
+			known = found
+		}
+		readAt = time.Now()
+		return known
+	}
+}
+
+// innerBases returns the appBase of each Host that has it below the top of the tree.
+func (in installation) innerBases() (bases []manifest.Path) {
+	for _, d := range in.eachHost() {
+		below, isBelow := system.Below(realpath.Of(in.appBase()), realpath.Of(d.appBase()))
+		if isBelow && below != "." {
+			bases = append(bases, manifest.Path(below))
+		}
+	}
+	return bases
 }
 
 // recentSettings keeps the settings of a Tomcat until server.xml changes. Safe for concurrent use.

@@ -240,7 +240,9 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 		w.ModeMask = worktree.DefaultModeMask &^ uint32(t.ModeMask)
 	}
 	if gateway, unpacks := kinds.Named(t.Preset).(kind.Unpacking); unpacks {
-		w.HasOtherWAR = gateway.UnpackedFolders(system.Machine{Proc: n.Host.Proc()}, []string{t.Link, t.Path})
+		machine, paths := system.Machine{Proc: n.Host.Proc()}, []string{t.Link, t.Path}
+		w.HasOtherWAR = gateway.UnpackedFolders(machine, paths)
+		w.InnerBases = gateway.InnerBases(machine, paths)
 	}
 	w.Rewritten = n.refreshNoter(t)
 	if manifest.Refuses(t.Preset) {
