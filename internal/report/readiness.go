@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/lists"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/internal/base/pulse"
+	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/internal/rollout/planner"
 	"github.com/gatesync/gatesync/internal/rollout/ready"
 	"github.com/gatesync/gatesync/internal/trees"
@@ -180,6 +181,10 @@ func (r *Report) observeTree(a treeAnswer, arrives bool) ready.TreeEvidence {
 	}
 	if view, known := r.Log.View(name); known {
 		e.Entries = view.Manifest.Len()
+		e.KeepsRemoved = slices.ContainsFunc(gate.Artifacts().Items, func(it artifact.Item) bool {
+			isRemoved := view.Manifest.Entry(manifest.Path(it.Path)).Absent()
+			return it.State == artifact.Refused && isRemoved && it.Revision > e.Status.Applied
+		})
 	}
 	return e
 }

@@ -54,6 +54,26 @@ func (a *arriving) readyAfter(seconds int) bool {
 	return len(v.Unready) == 0
 }
 
+func TestAGatewayThatKeepsARemovedFileStaysReady(t *testing.T) {
+	for name, c := range map[string]struct {
+		keeps, isReady bool
+		failing        []loop.Trouble
+	}{
+		"it keeps the file":         {keeps: true, isReady: true},
+		"it is only late":           {},
+		"it also cannot write more": {keeps: true, failing: []loop.Trouble{{Path: "other.war"}}},
+	} {
+		a := newArriving()
+		a.readyAfter(5)
+
+		a.Newest++
+		a.tree.KeepsRemoved, a.tree.Status.Failing = c.keeps, c.failing
+		if got := a.readyAfter(120); got != c.isReady {
+			t.Errorf("%s: the node is ready: %t, want %t", name, got, c.isReady)
+		}
+	}
+}
+
 func TestArrival(t *testing.T) {
 	type verdicts struct{ atOnce, besideBetter, alone bool }
 	always, lastResort := verdicts{true, true, true}, verdicts{alone: true}

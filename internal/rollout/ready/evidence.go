@@ -46,6 +46,8 @@ type TreeEvidence struct {
 
 	Waits planner.Waits
 	Stays bool // the gate keeps the tree at its revision
+	// KeepsRemoved is set if the gateway refuses a removal that the tree has yet to apply. Every gateway with its settings does so.
+	KeepsRemoved bool
 
 	Joining        bool              // the files from before the join are not judged yet
 	Loaded         manifest.Revision // what the gateway runs, or would run if it started now
@@ -140,7 +142,8 @@ func (e TreeEvidence) explainLag(t Tree) Tree {
 	t.onPurpose = explained && (pinned || !refuses)
 
 	hasFilesToKeep := e.Status.Entries > 0
-	t.Stays = t.onPurpose || explained && hasFilesToKeep || e.Stays && t.Reached
+	keepsFiles := e.Stays || e.KeepsRemoved && t.Failing == 0
+	t.Stays = t.onPurpose || explained && hasFilesToKeep || keepsFiles && t.Reached
 	t.OwnFault = e.Waits.Has(planner.ByContent) && !pinned
 	return t
 }
