@@ -2,6 +2,7 @@ package loop
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/gatesync/gatesync/internal/kinds/artifact"
 	"github.com/gatesync/gatesync/manifest"
@@ -62,7 +63,15 @@ func (l *Loop) outlivesDeletion(w *work, f *pathFacts) bool {
 	if len(w.news.chain) == 1 && f.note.Guard == "" || w.evidence.here { // otherwise a step may have written it just before a crash
 		written = max(written, writtenAgain(w, f.sides, l.location.sharedAt(w.path)))
 	}
-	return last.deleted > 0 && !last.own && last.back == 0 && written > last.deleted
+	isDeletedElsewhere := last.deleted > 0 && !last.own && last.back == 0
+	return isDeletedElsewhere && written > last.deleted && !l.mayBeOfHeldRestore(written)
+}
+
+// mayBeOfHeldRestore reports whether a write has come before the hold of a restored backup.
+// A restore also writes the unchanged files again, which must not undo their deletion.
+func (l *Loop) mayBeOfHeldRestore(written int64) bool {
+	isHeldSince := func(p manifest.Path) bool { return l.notes.at(p).Time >= written }
+	return slices.ContainsFunc(l.noteSum().byGuard[GuardRestored], isHeldSince)
 }
 
 // offerAgain accepts the deletion of a path, so that its file is a new one.
