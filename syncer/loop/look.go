@@ -37,6 +37,7 @@ func (l *Loop) hinted(ev Hinted) {
 		if !l.works.has(p) {
 			l.suspect(p)
 		}
+		l.noteUnreadWhole(p)
 		w := l.works.ensure(p)
 		if ev.Witnessed {
 			w.witnessed()

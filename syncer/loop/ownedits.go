@@ -104,7 +104,7 @@ func (l *Loop) noteMissing(w *work) {
 	e := l.outbox.Edit(w.path)
 	isListed := e.IsAbout(manifest.Entry{}) || e != nil && !e.MissingSince.IsZero()
 	if !isListed && l.wholeOf(w).Path != "" && !l.location.sharedAt(w.path) {
-		l.outbox.Miss(w.path, l.swappedFolderOf(w.path), l.now)
+		l.outbox.Miss(w.path, l.swappedFolderOf(w.path), cmp.Or(w.missingSince, l.now))
 	}
 }
 

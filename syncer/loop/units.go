@@ -52,8 +52,50 @@ func missesDeletion(f waitFacts) (wait, bool) {
 		return wait{}, false
 	}
 
-	unseen := f.outbox.FirstUnseen(e.DecidedAt.Add(f.cfg.Settle))
+	by := e.DecidedAt.Add(f.cfg.Settle)
+	if unread := f.unjudged.unread; len(unread) > 0 && !unread[0].at.After(by) {
+		return wait{on: unread[0].path}, true
+	}
+
+	unseen := f.outbox.FirstUnseen(by)
 	return wait{on: unseen}, unseen != ""
+}
+
+// noteUnreadWhole records a hint at an artifact that this node has had, because the next look may miss it.
+// It must be called before the hint changes the state of the work.
+func (l *Loop) noteUnreadWhole(p manifest.Path) {
+	if l.cfg.WholeOf == nil || l.location.sharedAt(p) {
+		return
+	}
+
+	agreed, _ := l.anc.Get(p)
+	w := l.works.get(p)
+	isProposed := w != nil && w.state == proposed
+	if (agreed.Entry.IsLeaf() || isProposed) && !l.isUnreadWhole(p) {
+		l.unjudged.unread.add(l.now, p)
+	}
+}
+
+// isUnreadWhole reports whether only a look can tell that an artifact is still there.
+// A busy file is there, and a proposal behind a rollout must not delay the correction of that rollout.
+func (l *Loop) isUnreadWhole(p manifest.Path) bool {
+	w, e := l.works.byPath[p], l.outbox.Edit(p)
+	isListedAsMissing := e != nil && !e.MissingSince.IsZero()
+	if w == nil || isListedAsMissing {
+		return false
+	}
+
+	awaitsLook := (w.state == lookDue || w.state == looking) && !w.stuck()
+	awaitsAnswer := w.state == proposed && w.again && l.view.Rollout == nil
+	return (awaitsLook || awaitsAnswer) && l.cfg.WholeOf(p, l.view.Manifest).Path == p
+}
+
+// reviewUnreadWholes makes the first of them one that still awaits its look.
+func (l *Loop) reviewUnreadWholes() {
+	unread := &l.unjudged.unread
+	for len(*unread) > 0 && !l.isUnreadWhole((*unread)[0].path) {
+		unread.pop()
+	}
 }
 
 // isComing reports whether an edit of a unit is on its way to a queue. A declared unit does not wait for a busy file.
