@@ -28,11 +28,14 @@ func (s *Syncer) Rescan(ctx context.Context) error {
 // Settle waits until everything that was written into the tree before the call
 // was proposed, and everything committed was applied, except for busy and held
 // paths. Paths with temporary names are proposed without their delay.
-func (s *Syncer) Settle(ctx context.Context) error { return s.SettleSince(ctx, time.Time{}) }
+func (s *Syncer) Settle(ctx context.Context) error {
+	return s.settleAfter(ctx, s.Rescan, loop.Recheck{AwaitsVerdicts: true}, isSettled)
+}
 
-// SettleSince is Settle for a command that answers only for the writes from some time on. See loop.Recheck.
+// SettleSince is Settle for a command that answers only for some paths, or for the writes from some time on. See loop.Recheck.
+// A deletion goes on waiting for its successor, because it may be another person's.
 func (s *Syncer) SettleSince(ctx context.Context, since time.Time) error {
-	return s.settleAfter(ctx, s.Rescan, loop.Recheck{Since: since, AwaitsVerdicts: true}, isSettled)
+	return s.settleAfter(ctx, s.Rescan, loop.Recheck{Since: since}, awaitsOnlySuccessors)
 }
 
 // SettleBesidePolls is Settle without the edits that wait for their gateway. They are not the caller's, and must not delay it.
@@ -119,6 +122,10 @@ func (s *Syncer) awaitWork(ctx context.Context, done func(l *loop.Loop, mark uin
 func isSettled(l *loop.Loop, mark uint32) bool { return l.Unsettled(mark) == 0 }
 
 func awaitsOnlyPolls(l *loop.Loop, mark uint32) bool { return l.Unsettled(mark) == l.Polled(mark) }
+
+func awaitsOnlySuccessors(l *loop.Loop, mark uint32) bool {
+	return awaitsOnlyPolls(l, mark) && l.Polled(mark) == l.AwaitingSuccessors(mark)
+}
 
 // Applied returns the revision up to which the disk follows the log. It waits
 // only for the loop's answer, not for a revision.

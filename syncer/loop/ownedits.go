@@ -89,6 +89,17 @@ func (l *Loop) Polled(mark uint32) (n int) {
 	return n
 }
 
+// AwaitingSuccessors counts the works of Polled that wait for the next version of a deleted file.
+func (l *Loop) AwaitingSuccessors(mark uint32) (n int) {
+	for p := range l.outbox.Edits() {
+		w := l.works.byPath[p]
+		if w.count().polled && w.unsettledSince < mark && w.waits().cause == bySuccessor {
+			n++
+		}
+	}
+	return n
+}
+
 // noteTrial lists a path that has begun to wait for its gateway.
 func (l *Loop) noteTrial(w *work) {
 	s := l.sides(w)

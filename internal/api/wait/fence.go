@@ -98,7 +98,7 @@ func (w *waiter) settle(ctx context.Context, t *trees.Tree) (st loop.Status, err
 
 		find := func(ctx context.Context) *pb.Obstacle { return SettleObstacle(ctx, w.cfg.Log, w.cfg.Peers.Links(), t) }
 		settle := func(ctx context.Context) error {
-			return w.awaitOwnVerdicts(ctx, t, func(ctx context.Context) error { return t.Syncer.SettleSince(ctx, w.answersSince()) })
+			return w.awaitOwnVerdicts(ctx, t, func(ctx context.Context) error { return w.settleOwnEdits(ctx, t) })
 		}
 		if beginsCommand(w.req) {
 			settle = t.SettleFinished
@@ -112,6 +112,14 @@ func (w *waiter) settle(ctx context.Context, t *trees.Tree) (st loop.Status, err
 		return err
 	})
 	return st, err
+}
+
+// settleOwnEdits ends the wait of all deletions for their successors only if the command answers for all edits.
+func (w *waiter) settleOwnEdits(ctx context.Context, t *trees.Tree) error {
+	if len(w.command.Paths) == 0 && !w.command.OnlyNew {
+		return t.Syncer.Settle(ctx)
+	}
+	return t.Syncer.SettleSince(ctx, w.answersSince())
 }
 
 // answersSince returns the time from which the command answers for the writes on this node. It is zero if it answers for all.
