@@ -74,9 +74,9 @@ func TestPromise_Gateway_SimulatedFolders(t *testing.T) { simulate(t, folderOpti
 func TestPromise_Gateway_SimulatedUnits(t *testing.T) { simulate(t, applicationOptions, 100) }
 
 // In these seeds, the gateway has judged a new version before a look has missed the old one.
-// That look is repeated, precedes the first view of the log, or waits for the answer to a proposal.
+// That look fails, is repeated, precedes the first view of the log, or waits for the answer to a proposal.
 func TestNewVersionWaitsForTheLookAtTheOldOne(t *testing.T) {
-	for _, seed := range []uint64{7168065, 7168147, 7168563, 7168822, 7168940} {
+	for _, seed := range []uint64{7168065, 7168147, 7168563, 7168822, 7168940, 7169998} {
 		if err := Run(applicationOptions(seed)); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}

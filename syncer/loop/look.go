@@ -272,7 +272,7 @@ func (l *Loop) looked(ev Looked) {
 func (l *Loop) takeObservation(w *work, obs Observation) {
 	if obs.Result != Gone {
 		w.foundPresent() // also if the file changed during the look
-		l.outbox.EndMissing(w.path)
+		l.endMissing(w.path, obs)
 	}
 	l.open.looked(obs, l.view.Manifest, l.now)
 	switch {

@@ -76,6 +76,15 @@ func (l *Loop) noteUnreadWhole(p manifest.Path) {
 	}
 }
 
+// endMissing takes a file off the list of missing ones. After a look that could not read it, the next one may miss it again.
+func (l *Loop) endMissing(p manifest.Path, obs Observation) {
+	e := l.outbox.Edit(p)
+	if e != nil && !e.MissingSince.IsZero() && obs.Result != Seen {
+		l.unjudged.unread.add(e.MissingSince, p)
+	}
+	l.outbox.EndMissing(p)
+}
+
 // isUnreadWhole reports whether only a look can tell that an artifact is still there.
 // A busy file is there, and a proposal behind a rollout must not delay the correction of that rollout.
 func (l *Loop) isUnreadWhole(p manifest.Path) bool {
