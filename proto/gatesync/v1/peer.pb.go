@@ -1825,7 +1825,7 @@ func (x *Artifacts) GetHalves() []*HalfChange {
 type Versions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Obstacle      string                 `protobuf:"bytes,1,opt,name=obstacle,proto3" json:"obstacle,omitempty"`     // why it can take none, for people
-	Configured    []string               `protobuf:"bytes,2,rep,name=configured,proto3" json:"configured,omitempty"` // the applications with settings outside of the tree, which a version would lack
+	Configured    []string               `protobuf:"bytes,2,rep,name=configured,proto3" json:"configured,omitempty"` // see artifact.Versions: the applications with outside settings, and the pinned files
 	Retires       bool                   `protobuf:"varint,3,opt,name=retires,proto3" json:"retires,omitempty"`      // its node leaves a deleted earlier version to it, perhaps despite an obstacle
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
