@@ -294,7 +294,7 @@ func (l *Loop) releaseDrafts(since time.Time) {
 			d.gatherBy = l.now.Add(l.cfg.Settle)
 		}
 		if w := l.works.get(p); w != nil && w.delayed() {
-			l.ready.add(p)
+			l.lookNow(w) // a command in another tree may be faster than the file event of the last write
 			if !w.missingSince.IsZero() {
 				l.awaitJudgement(p)
 			}
