@@ -159,8 +159,8 @@ func (n *node) checkNoOldVersionStays(e loop.Propose, file manifest.Path, servic
 		isProposed := slices.ContainsFunc(e.Changes, func(c manifest.Change) bool { return c.Path == p })
 		switch {
 		case !isDeleted || isProposed || !n.hasNoticed(service):
-		case n.loop.Explain(p).Ancestor.Entry.Absent(): // the daemon has crashed before it recorded its commit
-			n.w.use(unrecordedWrite)
+		case n.loop.Explain(p).Ancestor.Entry.Absent() && n.hasLostPower:
+			n.w.use(unrecordedAtPowerCut)
 		default:
 			n.w.fail("Gateway: node %d proposes %q without the deletion of %q: %+v", n.index, file, p, n.loop.Explain(p))
 		}

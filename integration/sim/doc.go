@@ -17,7 +17,7 @@
 //   - a majority that is restored from snapshots, and its intact nodes (restoredmajority.go, restoreddecisions.go, restoredoracle.go);
 //   - the log of a gateway that polls (verdicts.go), and applications with versions (applications.go), for the real package home;
 //   - stopped gateways and restored backups (backup.go), the planner that waits for writers (drafts.go),
-//     and what the other settings of the loop ask about (settings.go).
+//     and what the other settings of the loop ask about (settings.go, refreshes.go).
 //
 // oracle.go checks each commit, deletionoracle.go the deletion limit, nodeoracle.go each offer and
 // each step, and ledger.go and check.go the end of a run. switchoracle.go checks each switch to a standby

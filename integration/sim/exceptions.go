@@ -13,18 +13,20 @@ type exception string
 const (
 	overwrittenByGateway exception = "limits.md#an-edit-can-be-lost: the gateway overwrites it before the daemon has read it"
 	lostWithDisk         exception = "limits.md#an-edit-can-be-lost: are lost with their node's disk"
+	refreshedTwice       exception = "limits.md#an-edit-can-be-lost: Two machines renew an OCSP answer"
 	lostWithPower        exception = "limits.md#damaged-files-can-reach-all-gateways: A power cut has damaged a file"
 	damagedAsNew         exception = "limits.md#damaged-files-can-reach-all-gateways: its node starts after more than `history.keep`"
 	damagedAndIgnored    exception = "limits.md#damaged-files-can-reach-all-gateways: A power cut has damaged an ignored file"
 
-	approvedPath        exception = "limits.md#files-can-be-deleted-on-all-gateways: You ask for it, with `approve`"
-	approvedRoot        exception = "limits.md#files-can-be-deleted-on-all-gateways: You approve a replaced directory"
-	restoredAndApproved exception = "limits.md#files-can-be-deleted-on-all-gateways: run `approve` and `restore` at once"
-	concurrentDeletions exception = "limits.md#files-can-be-deleted-on-all-gateways: Two nodes delete different files"
-	beatenReplacement   exception = "limits.md#files-can-be-deleted-on-all-gateways: Two nodes create the replacement"
-	windowReset         exception = "limits.md#files-can-be-deleted-on-all-gateways: the deletions of the last minute no longer count"
-	writtenToNewRoot    exception = "limits.md#an-edit-can-become-a-saved-copy: a write into a restored tree"
-	unrecordedWrite     exception = "limits.md#old-files-can-reach-all-gateways: You undo a write just before the daemon crashes"
+	approvedPath         exception = "limits.md#files-can-be-deleted-on-all-gateways: You ask for it, with `approve`"
+	approvedRoot         exception = "limits.md#files-can-be-deleted-on-all-gateways: You approve a replaced directory"
+	restoredAndApproved  exception = "limits.md#files-can-be-deleted-on-all-gateways: run `approve` and `restore` at once"
+	concurrentDeletions  exception = "limits.md#files-can-be-deleted-on-all-gateways: Two nodes delete different files"
+	beatenReplacement    exception = "limits.md#files-can-be-deleted-on-all-gateways: Two nodes create the replacement"
+	windowReset          exception = "limits.md#files-can-be-deleted-on-all-gateways: the deletions of the last minute no longer count"
+	writtenToNewRoot     exception = "limits.md#an-edit-can-become-a-saved-copy: a write into a restored tree"
+	unrecordedWrite      exception = "limits.md#old-files-can-reach-all-gateways: A crashed node starts after more than `history.keep`"
+	unrecordedAtPowerCut exception = "limits.md#old-files-can-reach-all-gateways: loses power before the daemon has recorded that write"
 
 	heldPath exception = "guarantees.md#all-nodes-end-with-the-same-files: held and refused paths"
 

@@ -52,6 +52,8 @@ type node struct {
 	root root
 	gone bool // removed for good
 
+	hasLostPower bool // at any time
+
 	stopped  bool // the gateway does not run
 	restored restoredTree
 	writers  writerWatch
@@ -242,7 +244,7 @@ func (n *node) crash(power bool) {
 	n.alive, n.downAt = false, n.w.now
 	n.life++
 	if power {
-		n.boot = false
+		n.boot, n.hasLostPower = false, true
 		n.journals = journals{}
 		n.powerCut()
 	} else if n.w.opt.editsAfterCrash {

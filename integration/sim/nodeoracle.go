@@ -235,6 +235,8 @@ func (r *nodeOracle) step(n *node, s loop.Step) {
 // checkConflict checks that content is saved as a conflict only if it was an edit of this node's gateway and
 // another node's change won.
 func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
+	n.checkNoRefreshConflicts(s)
+
 	lost := s.Aside.Lost
 	edited := r.by[s.Path][entryKeyOf(lost)] && (n.on == nil || r.saw[s.Path] || r.sawOld[s.Path])
 	ownCommit := s.New.Author == n.id && n.life == 1 && !s.New.Entry.Absent() && n.committed(s.Path).Same(s.New.Entry)
@@ -272,7 +274,11 @@ func (r *nodeOracle) checkDisplaced(n *node, s loop.Step, i *inode) {
 		f.since = min(f.since, a.Revision-1) // writing the same content again is no edit, so the log already had it
 	}
 	wasReplaced := n.w.oracle.hasHeld(s.Path, i.entry()) || slices.ContainsFunc(n.w.outdated[s.Path], i.entry().SameContent)
-	if !wasReplaced && !n.hasConflict(i.entry().Digest) {
+	switch {
+	case wasReplaced || n.hasConflict(i.entry().Digest):
+	case givesWayToRefresh(s):
+		n.w.ledger.excuse(i, refreshedTwice)
+	default:
 		n.w.fail("NoLoss: node %d takes %q away from %q and keeps it nowhere", n.index, i.text, s.Path)
 	}
 	if s.Op == loop.PutFile && manifest.DigestOf([]byte(n.store.blobs[s.New.Entry.Digest])) != s.New.Entry.Digest {

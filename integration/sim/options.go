@@ -51,6 +51,7 @@ type Options struct {
 	lockedWrites   int     // by commands that may have lost their lock
 	treeLinks      int     // links into another tree
 	versionChanges int     // between two versions of one application
+	refreshes      int     // of one file, on all machines at once
 	releases       int     // of applications by hand
 	stockFiles     bool    // joiners have a file of another version of the gateway
 	preset         string  // decides the order of files

@@ -179,6 +179,9 @@ func (w *world) scheduleWriters() {
 	for range w.opt.backups {
 		w.scheduleBackup()
 	}
+	for range w.opt.refreshes {
+		w.during(w.refreshEverywhere)
+	}
 	for range w.opt.lockedWrites {
 		w.during(func() { w.someNode().writeUnderLock() })
 	}

@@ -60,6 +60,9 @@ func (n *node) loopConfig() loop.Config {
 	if opt.versionChanges > 0 {
 		cfg.Retires = n.retires
 	}
+	if opt.refreshes > 0 {
+		cfg.Refreshed = compile([]string{string(refreshedFile)})
+	}
 	cfg.LostLock = n.lostLock
 	cfg.LocalTarget = n.localTarget
 	if opt.judges {

@@ -22,7 +22,8 @@ func TestSimulationsSetWhatProductionSets(t *testing.T) {
 			simulated[field.Name] = simulated[field.Name] || !value.IsZero()
 		}
 	}
-	for _, options := range []func(uint64) Options{backupOptions, MountedOptions, ignoreOptions, restoreOptions, versionOptions} {
+	all := []func(uint64) Options{backupOptions, MountedOptions, ignoreOptions, restoreOptions, versionOptions, refreshOptions}
+	for _, options := range all {
 		for seed := range uint64(20) {
 			opt := options(seed)
 			opt.configured = record
@@ -125,4 +126,15 @@ func TestOraclesNoticeALoopWithoutItsSettings(t *testing.T) {
 			t.Errorf("no oracle has said %q", complaint)
 		}
 	}
+}
+
+func TestTheOracleNoticesAConflictOfTwoRefreshes(t *testing.T) {
+	for seed := uint64(1); seed <= 40; seed++ {
+		opt := refreshOptions(seed)
+		opt.configured = func(c *loop.Config) { c.Refreshed = nil }
+		if err := Run(opt); err != nil && strings.Contains(err.Error(), "saves its answer") {
+			return
+		}
+	}
+	t.Error("no seed has failed without loop.Config.Refreshed")
 }

@@ -100,6 +100,11 @@ func TestNewFolderKeepsItsEmptyDirectoryBesideABackup(t *testing.T) {
 //test:medium
 func TestSimulatedVersions(t *testing.T) { simulate(t, versionOptions, 100) }
 
+// TestSimulatedRefreshes renews one file on all machines at once. That makes no conflict, and all end with the same content.
+//
+//test:medium
+func TestSimulatedRefreshes(t *testing.T) { simulate(t, refreshOptions, 40) }
+
 // TestPromise_NoSurpriseDelete_SimulatedRestores simulates partial restores during holds and refusals. None causes a commit.
 //
 //test:medium
