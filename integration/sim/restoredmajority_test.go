@@ -9,3 +9,10 @@ import "testing"
 func TestPromise_NoLoss_SimulatedRestoredMajority(t *testing.T) {
 	simulate(t, restoredMajorityOptions, 200)
 }
+
+// TestANewerCAReturnsDuringAnEarlierReplacement has two intact nodes, of which the first has seen half of an earlier replacement.
+func TestANewerCAReturnsDuringAnEarlierReplacement(t *testing.T) {
+	if err := Run(restoredMajorityOptions(16750477)); err != nil {
+		t.Error(err)
+	}
+}

@@ -18,7 +18,11 @@ func (c Comparison) authority() (next []*pb.Command, isReplaced bool) {
 		return ca != nil && bytes.Equal(ca.Cert, c.Old.NewestCA.GetCertPem())
 	}
 
-	if !isTrusted(&present.Signing) && !isTrusted(present.Also) && c.hasNewerCA() {
+	lacksNewest := !isTrusted(&present.Signing) && !isTrusted(present.Also) && c.hasNewerCA()
+	if lacksNewest && present.Also != nil { // the cluster takes one replacement at a time
+		return dropOf(present.Also), false
+	}
+	if lacksNewest {
 		put := &pb.PutAuthority{Authority: c.Old.NewestCA}
 		return []*pb.Command{{TimeNs: c.Old.Times[machine.AuthoritySubject], Do: &pb.Command_PutAuthority{PutAuthority: put}}}, false
 	}
@@ -28,10 +32,13 @@ func (c Comparison) authority() (next []*pb.Command, isReplaced bool) {
 	case isDropMissing && present.Incoming:
 		return nil, present.Also.Fingerprint != old.Signing.Fingerprint
 	case isDropMissing && present.Signing.Fingerprint == old.Signing.Fingerprint:
-		drop := &pb.DropAuthority{Fingerprint: present.Also.Fingerprint}
-		return []*pb.Command{{Do: &pb.Command_DropAuthority{DropAuthority: drop}}}, false
+		return dropOf(present.Also), false
 	}
 	return nil, true
+}
+
+func dropOf(ca *machine.Authority) []*pb.Command {
+	return []*pb.Command{{Do: &pb.Command_DropAuthority{DropAuthority: &pb.DropAuthority{Fingerprint: ca.Fingerprint}}}}
 }
 
 // hasNewerCA reports whether the old log has replaced the CA later than the cluster. Before machine.DecisionsFormat,
