@@ -26,6 +26,7 @@ var obstacleTexts = [...]string{
 	ContentIsGone: "no member has all of its content",
 	NeedsEarlier:  "it builds on another one that has not",
 	NotConfirmed:  "its rollout had not ended",
+	EmptiesTree:   "it would leave the tree empty",
 	NeedsOther:    "the revision with another version of its application has not",
 	WasUndone:     "a later one had undone it",
 	StateWasWrong: "this node's state was not the cluster's",

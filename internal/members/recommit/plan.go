@@ -21,6 +21,7 @@ const (
 	ContentIsGone                      // no member that answers has one of its files
 	NeedsEarlier                       // it changes a path of an earlier revision that does not return
 	NeedsOther                         // it adds or removes a version of an application, and the revision with the other half does not return
+	EmptiesTree                        // it deletes one of the last files, and a revision that has added others does not return
 	WasUndone                          // a later revision that does not return has undone it
 	NotConfirmed                       // its rollout had not ended, and nothing would take it back
 	HistoryIsShort                     // the cluster cannot tell what was changed since the restore
@@ -135,7 +136,7 @@ func (p *planner) keepUnfit() (hasFound bool) {
 			r.stays, hasFound = Replaced, true
 		}
 	}
-	return hasFound || p.keepUndone() || p.keepHalves()
+	return hasFound || p.keepUndone() || p.keepHalves() || p.keepLastFiles()
 }
 
 // keepUndone keeps the revisions back whose undo stays, and reports whether it has found any.
@@ -182,6 +183,32 @@ func (p *planner) keepHalves() (hasFound bool) {
 		}
 	}
 	return hasFound
+}
+
+// keepLastFiles keeps the deletions back that would empty the tree only because other revisions stay.
+// The deletion guard had let them pass beside the files of those. It reports whether it has found any.
+func (p *planner) keepLastFiles() (hasFound bool) {
+	addsFile := func(ch manifest.Committed) bool { return ch.New.IsLeaf() }
+	withholdsFile := func(r *lostRevision) bool { return r.stays != 0 && slices.ContainsFunc(r.changes, addsFile) }
+	if !slices.ContainsFunc(p.open, withholdsFile) || hasFiles(p.files) {
+		return false
+	}
+
+	for path, r := range p.authors {
+		if p.now.Manifest.Entry(path).IsLeaf() {
+			r.stays, hasFound = EmptiesTree, true
+		}
+	}
+	return hasFound
+}
+
+func hasFiles(tree *manifest.Manifest) bool {
+	for _, n := range tree.All {
+		if n.Entry.IsLeaf() {
+			return true
+		}
+	}
+	return false
 }
 
 // countVersions counts one up for each claim of a path that an entry adds to the cluster's tree, and down if it removes the path.

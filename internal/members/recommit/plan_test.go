@@ -163,6 +163,9 @@ func TestALostRevisionReturnsWholeOrBecomesCopies(t *testing.T) {
 		{"an earlier release has arrived", "shop_2=1 -shop_1; shop_3=gone -shop_2", "", "a=0 b=0 shop_2=1", "-shop_2 shop_3=gone"},
 		{"another application was retired", "-shop_1; a=gone", "", "a=0 b=0", "a=gone"},
 
+		{"the only file that was left has not arrived", "c=gone; -a; -b -shop_1", "", "a=0 b=0 shop_1=0", "-a -b c=gone -shop_1"},
+		{"the tree was emptied on purpose", "-a; -b -shop_1", "", "", ""},
+
 		{"a take-back stays", "a=bad; b=bad; a=0 b=0", "b=2", "a=0 b=2 shop_1=0", ""},
 		{"a take-back to a lost version stays", "a=1; a=bad; b=bad; a=1 b=0", "b=2", "a=1 b=2 shop_1=0", ""},
 
