@@ -51,6 +51,8 @@ func runRestoredMajority(opt Options) error {
 		records := known + today.rng.IntN(len(today.log)-known+1)
 		r.away = append(r.away, returning{node: n, old: today.replay(records), records: records})
 	}
+
+	today.runFor(2 * time.Second) // a program that has a file open ends its write, because its events stay in that world
 	return r.run()
 }
 
