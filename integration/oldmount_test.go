@@ -77,11 +77,11 @@ func TestOrdinaryChangesOfASharedDirectoryTravel(t *testing.T) {
 	}
 	b.waitTree(time.Minute, edited, b.nodes...)
 
-	// A node that has missed a rollback does not hold it.
+	// A rollback undoes the newest change. A node that has missed it does not hold it.
 	shared[1].stop()
-	b.shell(shared[0], putBack)
+	b.shell(shared[0], `cp -a "$0/api/c" "$0/api/d" api`)
 	shared[0].must("wait")
 	shared[1].start()
 	shared[1].must("wait")
-	b.waitTree(time.Minute, b.old, b.nodes...)
+	b.waitTree(time.Minute, b.current, b.nodes...)
 }

@@ -286,17 +286,14 @@ func publishBesideOldMembers(t *testing.T, c *cluster, upgraded *node) {
 }
 
 // commandsAcrossVersions checks that the commands of each version work with the daemon of the other, as between the
-// installation of a package and the restart. Only a wait needs the restart, because the release gives no verdict.
+// installation of a package and the restart.
 func commandsAcrossVersions(t *testing.T, upgraded, old *node, released string) {
 	t.Helper()
 	upgraded.bin, old.bin = released, ""
 	defer func() { upgraded.bin, old.bin = "", released }()
 
-	upgraded.waits()
-	if a := old.ask("wait"); a.code != 1 || !strings.Contains(a.stderr, "gives no verdict on a wait: restart it") {
-		t.Errorf("a wait with the daemon of the release: %+v", a)
-	}
 	for _, n := range []*node{upgraded, old} {
+		n.waits()
 		n.must("rules")
 		n.must("config")
 		n.must("log")
